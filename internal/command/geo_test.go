@@ -33,7 +33,7 @@ func (p *pageCounter) ReadPages(r *tree.Reader) {
 }
 
 func TestGeoSearchReadsOnlyItsRanges(t *testing.T) {
-	cfg := tree.Config{PageBytes: 256, CheckpointBytes: 200, CheckpointChanges: 8, MaxRecordBytes: 2000, MaxDirtyNodes: 600, Work: 1 << 20, CacheBytes: 1 << 20}
+	cfg := tree.Config{PageBytes: 256, BufferBytes: 128, CheckpointBytes: 200, CheckpointChanges: 8, MaxRecordBytes: 2000, MaxDirtyNodes: 600, Work: 1 << 20, CacheBytes: 1 << 20}
 	s, rng := newPagedKeyspace(t, cfg), rand.New(rand.NewPCG(1, 0))
 	words := []string{"geoadd", "g", "13.4", "52.5", "berlin"}
 	for i := range 5000 {

@@ -283,7 +283,7 @@ var fieldSeeds = flag.Uint64("field-seeds", 6, "seeds of TestFieldExpiryAgainstM
 
 // Redis 7.0 has no field expiry, so a model takes its place. Every third seed has tiny pages.
 func TestFieldExpiryAgainstModel(t *testing.T) {
-	tiny := tree.Config{PageBytes: 64, CheckpointBytes: 200, CheckpointChanges: 8, MaxRecordBytes: 2000, MaxDirtyNodes: 60, Work: 1 << 14, CacheBytes: 20_000}
+	tiny := tree.Config{PageBytes: 64, BufferBytes: 64, CheckpointBytes: 200, CheckpointChanges: 8, MaxRecordBytes: 2000, MaxDirtyNodes: 60, Work: 1 << 14, CacheBytes: 20_000}
 	for seed := range *fieldSeeds {
 		rng, fields := rand.New(rand.NewPCG(seed, 39)), []int{4, 900}[seed%2]
 		s := newPagedKeyspace(t, []tree.Config{inMemory, tiny, tree.DefaultConfig()}[seed%3])

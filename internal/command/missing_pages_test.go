@@ -245,7 +245,7 @@ func TestMissingPagesDoNotChangeResults(t *testing.T) {
 	for seed := range uint64(6) {
 		f := syntaxFuzzer{Rand: rand.New(rand.NewPCG(seed, 0))}
 		cfg := tree.Config{
-			PageBytes: 64, CheckpointBytes: 200, CheckpointChanges: 8, MaxRecordBytes: 2000, MaxDirtyNodes: 60,
+			PageBytes: 64, BufferBytes: 64, CheckpointBytes: 200, CheckpointChanges: 8, MaxRecordBytes: 2000, MaxDirtyNodes: 60,
 			Work: []int{1000, 1 << 16}[seed%2], CacheBytes: []int{2000, 20_000, 1 << 20}[seed%3],
 		}
 		paged, reference := newPagedKeyspace(t, cfg), newPagedKeyspace(t, inMemory)

@@ -101,7 +101,7 @@ func randomZsetCommand(rng *rand.Rand) string {
 // Both trees always have the same members: ZUNION reads byMember, and ZRANGE reads byScore.
 func TestSortedSetTreesAgree(t *testing.T) {
 	s := newPagedKeyspace(t, tree.Config{
-		PageBytes: 128, CheckpointBytes: 300, CheckpointChanges: 12, MaxRecordBytes: 1200, MaxDirtyNodes: 40, Work: 2000, CacheBytes: 1 << 20,
+		PageBytes: 128, BufferBytes: 64, CheckpointBytes: 300, CheckpointChanges: 12, MaxRecordBytes: 1200, MaxDirtyNodes: 40, Work: 2000, CacheBytes: 1 << 20,
 	})
 	rng := rand.New(rand.NewPCG(1, 0))
 	for range 600 {

@@ -138,7 +138,7 @@ func TestMissingPagesDoNotChangeStreams(t *testing.T) {
 		"ds xload t 6 pending G I C 0 1 4 owned G C I")
 	for seed := range uint64(3) {
 		cfg := tree.Config{
-			PageBytes: 64, CheckpointBytes: 200, CheckpointChanges: 8, MaxRecordBytes: 2000, MaxDirtyNodes: 60,
+			PageBytes: 64, BufferBytes: 64, CheckpointBytes: 200, CheckpointChanges: 8, MaxRecordBytes: 2000, MaxDirtyNodes: 60,
 			Work: []int{1000, 1 << 16}[seed%2], CacheBytes: []int{2000, 20_000, 1 << 20}[seed],
 		}
 		rng, added := rand.New(rand.NewPCG(seed, 0)), 0
@@ -161,7 +161,7 @@ func TestMissingPagesDoNotChangeStreams(t *testing.T) {
 
 // DS SALVAGE leaves a stream that works, whichever page is lost.
 func TestSalvagedStreamIsConsistent(t *testing.T) {
-	cfg := tree.Config{PageBytes: 64, CheckpointBytes: 60, CheckpointChanges: 1, MaxRecordBytes: 100, MaxDirtyNodes: 4, Work: 1 << 16, CacheBytes: 1}
+	cfg := tree.Config{PageBytes: 64, BufferBytes: 64, CheckpointBytes: 60, CheckpointChanges: 1, MaxRecordBytes: 100, MaxDirtyNodes: 4, Work: 1 << 16, CacheBytes: 1}
 	damaged := 0
 	for lost := tree.ID(1); ; lost += 3 {
 		s := newPagedKeyspace(t, cfg)

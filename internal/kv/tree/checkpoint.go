@@ -145,17 +145,14 @@ func (c *Collection) freeze(r *ref, p *Checkpoint) {
 		return
 	}
 	n := c.node(*r)
-	r.bytes = len(n.buf)
 	for i := 0; !n.leaf() && i < n.len(); i++ {
-		child := n.ref(i)
-		if child.id&unwritten != 0 {
+		if child := n.ref(i); child.id&unwritten != 0 {
 			c.freeze(&child, p)
 			n.setRef(i, child)
 		}
-		r.bytes += child.bytes
 	}
 	n.trim()
-	r.id, p.nodes = c.r.Cache.NewID(), append(p.nodes, n)
+	r.id, r.bytes, p.nodes = c.r.Cache.NewID(), n.refAs(0).bytes, append(p.nodes, n)
 	if c.r.Cache.keepPage(r.id, n); n.sealed {
 		c.r.Cache.demote(r.id)
 	}

@@ -1,16 +1,13 @@
 package tree
 
-import (
-	"bytes"
-	"iter"
-)
+import "bytes"
 
 // Trees is the number of trees in a collection. Most types leave the second one empty.
 const Trees = 2
 
 // Collection is an open hash, list, set, sorted set or stream. It is valid until Reader.CloseAll.
 //
-// While pages are missing (see Reader), their items appear absent, but Len stays correct.
+// While pages are missing (see Reader), the items in them appear absent, but Len stays correct.
 type Collection struct {
 	r       *Reader
 	run     int // the run of r that opened it last
@@ -64,120 +61,31 @@ func (c *Collection) node(r ref) *node {
 // Find returns the rank of the first item whose key is at least key, and its value if the keys are equal.
 func (c *Collection) Find(t int, key []byte) (rank int, value []byte, found bool) {
 	c.r.Charge(searchCost)
-	for r := c.roots[t]; r.count > 0; {
-		n := c.node(r)
-		if n == nil {
-			break
-		}
-		if n.leaf() {
-			i := n.search(key)
-			if i < n.len() && bytes.Equal(n.item(i).Key, key) {
-				value = n.item(i).Value
-				c.r.Charge(len(value) / bytesPerUnit)
-				return rank + i, value, true
-			}
-			return rank + i, nil, false
-		}
-		i := n.childFor(key)
-		rank, r = rank+n.countBefore(i), n.ref(i)
+	if c.Len(t) == 0 {
+		return 0, nil, false
 	}
-	return rank, nil, false
-}
-
-// At returns the item of a rank. ok is false if the rank is out of range or its page is missing.
-func (c *Collection) At(t, rank int) (it Item, ok bool) {
-	c.walk(t, rank, rank+1, false, func(found Item) bool {
-		it, ok = found, true
-		return false
-	})
-	return it, ok
-}
-
-// Items iterates over the ranks [from, to) in ascending order. The collection must not change meanwhile.
-func (c *Collection) Items(t, from, to int) iter.Seq[Item] {
-	return func(yield func(Item) bool) { c.walk(t, from, to, false, yield) }
-}
-
-// Backward is like Items, in descending order.
-func (c *Collection) Backward(t, from, to int) iter.Seq[Item] {
-	return func(yield func(Item) bool) { c.walk(t, from, to, true, yield) }
-}
-
-func (c *Collection) walk(t, from, to int, backward bool, yield func(Item) bool) {
-	c.r.Charge(searchCost)
-	w := walker{c: c, backward: backward}
-	w.visit(c.roots[t], from, to, yield)
-}
-
-// walker is the state of an iteration.
-type walker struct {
-	c        *Collection
-	backward bool
-	misses   int // missing pages so far
-}
-
-// visit yields the ranks [from, to) of a subtree, and reports whether the iteration continues.
-func (w *walker) visit(r ref, from, to int, yield func(Item) bool) bool {
-	if from, to = max(from, 0), min(to, r.count); from >= to {
-		return true
+	var p position
+	if c.search(c.roots[t], key, &p); !p.found {
+		return p.rank, nil, false
 	}
-	n := w.c.node(r)
-	switch {
+	c.r.Charge(len(p.value) / bytesPerUnit)
+	return p.rank, p.value, true
+}
+
+// search sets p, which must be zero, to the position of a key in a subtree.
+func (c *Collection) search(r ref, key []byte, p *position) {
+	switch n := c.node(r); {
 	case n == nil:
-		// The caller cannot find the item at which it would stop. The limit keeps an open-ended search from
-		// requesting the whole tree.
-		w.misses++
-		return w.misses < maxReadAhead || w.c.r.Host != nil
 	case n.leaf():
-		for i := from; i < to; i++ {
-			it := n.item(i)
-			if w.backward {
-				it = n.item(from + to - 1 - i)
-			}
-			if w.c.r.Charge(1 + (len(it.Key)+len(it.Value))/bytesPerUnit); !yield(it) {
-				return false
-			}
+		if p.rank = n.search(key); p.rank < n.len() {
+			it := n.item(p.rank)
+			p.value, p.found = it.Value, bytes.Equal(it.Key, key)
 		}
-		return true
-	}
-	i, step, passed, skip, end := 0, 1, 0, from, to
-	if w.backward {
-		i, step, skip, end = n.len()-1, -1, r.count-to, r.count-from
-	}
-	for ; passed < end; i += step {
-		count, start := n.countAt(i), passed
-		if passed += count; passed <= skip {
-			continue
-		}
-		if w.backward {
-			start = r.count - passed
-		}
-		if w.c.r.Host != nil && passed < end {
-			w.c.readAhead(n, i, step, end-passed+count)
-		}
-		if !w.visit(n.ref(i), from-start, to-start, yield) {
-			return false
-		}
-	}
-	return true
-}
-
-// maxReadAhead limits the pages that are requested before they are known to be needed.
-const maxReadAhead = 32
-
-// readAhead requests the leaves below n that hold the next so many items, starting at item i, if that one is
-// missing.
-func (c *Collection) readAhead(n *node, i, step, items int) {
-	if n.level() != 1 || c.r.inMemory(c, n.ref(i)) || c.r.lost[n.ref(i).id] {
-		return
-	}
-	for left := maxReadAhead * c.r.Cache.PageBytes; i >= 0 && i < n.len() && items > 0; i += step {
-		leaf := n.ref(i)
-		if left -= leaf.bytes; left < 0 {
-			return
-		}
-		if items -= leaf.count; !c.r.inMemory(c, leaf) && !c.r.lost[leaf.id] {
-			c.r.request(c, leaf)
-		}
+	default:
+		i := n.childFor(key)
+		before, buffer := n.countBefore(i), n.buffer(i)
+		c.search(n.ref(i), key, p)
+		p.applyBuffer(buffer, key)
+		p.rank += before
 	}
 }

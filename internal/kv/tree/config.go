@@ -5,6 +5,8 @@ type Config struct {
 	// PageBytes is the size above which a node is split, and a small collection becomes paged. A leaf with a
 	// single item may be larger.
 	PageBytes int
+	// BufferBytes is the size at which an inner node flushes its buffer for a child. 0 disables buffers.
+	BufferBytes int
 	// A checkpoint starts when the record exceeds CheckpointBytes, or when more than CheckpointChanges
 	// splices, changed nodes or replaced pages have accumulated. Every round writes the whole record, and a
 	// new leader must read the changed nodes again.
@@ -22,7 +24,7 @@ type Config struct {
 // DefaultConfig returns the production settings.
 func DefaultConfig() Config {
 	return Config{
-		PageBytes: 4 << 10, CheckpointBytes: 4 << 10, CheckpointChanges: 128, MaxRecordBytes: 32 << 10, MaxDirtyNodes: 1024,
-		Work: 1 << 16, StreamBytes: 128 << 10, CacheBytes: 64 << 20,
+		PageBytes: 4 << 10, BufferBytes: defaultBufferBytes, CheckpointBytes: 4 << 10, CheckpointChanges: 128,
+		MaxRecordBytes: 32 << 10, MaxDirtyNodes: 1024, Work: 1 << 16, StreamBytes: 128 << 10, CacheBytes: 64 << 20,
 	}
 }

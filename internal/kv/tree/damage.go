@@ -43,7 +43,7 @@ func (r *Reader) countLost(c *Collection, refs []ref) (lost int) {
 	return lost
 }
 
-// OpenDamaged is like OpenSnapshot, but the items of lost pages appear absent until CloseAll.
+// OpenDamaged is like OpenSnapshot, but the items in lost pages appear absent until CloseAll.
 func (r *Reader) OpenDamaged(value []byte) *Collection {
 	r.RequireLongRun()
 	r.damaged, r.lost = Of(value), map[ID]bool{}

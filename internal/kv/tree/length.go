@@ -12,17 +12,6 @@ func Len(value []byte) (n int) {
 		}
 		return n
 	}
-	n = decodeHeader(value).roots[0].count
-	for log := value[headerSize:]; len(log) > 0; {
-		what, i := binary.Uvarint(log)
-		_, j := binary.Uvarint(log[i:])
-		if log = log[i+j:]; what&1 != 0 {
-			_, size := decodeItem(log)
-			log = log[size:]
-		}
-		if what>>1&1 == 0 {
-			n += int(what&1) - int(what>>2)
-		}
-	}
-	return n
+	inserted, removed := countItems(value[headerSize:], 0)
+	return decodeHeader(value).roots[0].count + inserted - removed
 }

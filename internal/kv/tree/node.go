@@ -16,11 +16,11 @@ const unwritten ID = 1 << 63
 // Item is an entry of a tree. Its memory is valid until the collection changes.
 type Item struct{ Key, Value []byte }
 
-// ref refers to a subtree. It is the value of an item in an inner node.
+// ref refers to a subtree.
 type ref struct {
 	id    ID
-	count int // number of items
-	bytes int // total size of the pages, as of the last checkpoint
+	count int // number of items, after the buffer that precedes the ref
+	bytes int // total size of the pages; an estimate until the subtree is written
 }
 
 const refSize = 8 + 5 + 5
@@ -46,7 +46,7 @@ func decodeRef(b []byte) ref {
 //	item  | key length | value length | key | value |
 //
 // A leaf has level 0. In an inner node, an item's key is a lower bound of its subtree, and greater than all
-// keys of the previous subtree. The key of the first item is unused.
+// keys of the previous subtree. The key of the first item is unused. The value is a buffer, followed by a ref.
 type node struct {
 	buf []byte
 	at  []uint32 // offset of each item, and of the end
@@ -114,6 +114,15 @@ func (n *node) countBefore(i int) (sum int) {
 	return sum
 }
 
+// refAs returns a ref to n under an ID.
+func (n *node) refAs(id ID) ref {
+	r := ref{id, n.countBefore(n.len()), len(n.buf)}
+	for i := 0; !n.leaf() && i < n.len(); i++ {
+		r.bytes += n.ref(i).bytes
+	}
+	return r
+}
+
 // search returns the first item whose key is at least key.
 func (n *node) search(key []byte) int {
 	return sort.Search(n.len(), func(i int) bool { return bytes.Compare(n.item(i).Key, key) >= 0 })
@@ -136,23 +145,45 @@ func (n *node) remove(i, j int) {
 
 // insert adds an item before item i. The item must not alias n.
 func (n *node) insert(i int, it Item) {
+	n.at = slices.Insert(n.at, i, n.at[i])
+	n.replace(i, it)
+}
+
+// replace overwrites item i. The new item must not alias n.
+func (n *node) replace(i int, it Item) {
 	var scratch [2 * binary.MaxVarintLen64]byte
 	lengths := appendLengths(scratch[:0], it)
-	at, end, size := int(n.at[i]), len(n.buf), len(lengths)+len(it.Key)+len(it.Value)
-	n.buf = slices.Grow(n.buf, size)[:end+size]
-	copy(n.buf[at+size:], n.buf[at:end])
+	at, next, end := int(n.at[i]), int(n.at[i+1]), len(n.buf)
+	if growth := len(lengths) + len(it.Key) + len(it.Value) - (next - at); growth != 0 {
+		n.buf = slices.Grow(n.buf, max(growth, 0))
+		copy(n.buf[next+growth:end+growth], n.buf[next:end])
+		n.buf = n.buf[:end+growth]
+		for i++; i < len(n.at); i++ {
+			n.at[i] += uint32(growth)
+		}
+	}
 	at += copy(n.buf[at:], lengths)
 	at += copy(n.buf[at:], it.Key)
 	copy(n.buf[at:], it.Value)
-	n.at = slices.Insert(n.at, i, n.at[i])
-	for i++; i < len(n.at); i++ {
-		n.at[i] += uint32(size)
+}
+
+// spliceLeaf applies a splice of one item to a leaf, and returns the index of the inserted item or -1.
+func (n *node) spliceLeaf(s splice) int {
+	switch {
+	case !s.inserts:
+		n.remove(s.rank, s.rank+1)
+		return -1
+	case s.remove > 0:
+		n.replace(s.rank, s.item)
+	default:
+		n.insert(s.rank, s.item)
 	}
+	return s.rank
 }
 
 // clone returns a copy with some spare capacity.
 func (n *node) clone() *node {
-	return &node{buf: append(make([]byte, 0, len(n.buf)+128), n.buf...), at: append(make([]uint32, 0, len(n.at)+2), n.at...)}
+	return &node{buf: append(make([]byte, 0, len(n.buf)+defaultBufferBytes), n.buf...), at: append(make([]uint32, 0, len(n.at)+2), n.at...)}
 }
 
 // trim releases the spare capacity that splits leave, before a node becomes an immutable page.
@@ -162,15 +193,8 @@ func (n *node) trim() {
 	}
 }
 
-// editedPageBytes limits a node that changes in its middle. Nearly every change at a random place rewrites a
-// leaf and its parent, so smaller pages are cheaper there. Queues, streams and bulk loads fill whole pages.
-const editedPageBytes = 2 << 10
-
-// overfull reports whether n is too large and can be split. grewAt is as for split.
-func (n *node) overfull(pageBytes, grewAt int) bool {
-	if grewAt > 0 && grewAt < n.len()-1 {
-		pageBytes = min(pageBytes, editedPageBytes)
-	}
+// overfull reports whether n is too large and can be split.
+func (n *node) overfull(pageBytes int) bool {
 	return len(n.buf) > pageBytes && (n.len() > 3 || n.leaf() && n.len() > 1)
 }
 

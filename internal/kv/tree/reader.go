@@ -49,6 +49,7 @@ type Host interface {
 const (
 	searchCost   = 8
 	spliceCost   = 16
+	bufferedCost = 4 // moving a splice one level down
 	bytesPerUnit = 128
 )
 

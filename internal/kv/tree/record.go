@@ -202,9 +202,9 @@ func (c *Collection) spill() {
 	*c = Collection{r: c.r, run: c.r.run, tree: h.tree, value: h.append(nil), changed: true, draining: c.draining}
 	for t, root := range small.roots {
 		for rank := range root.count {
-			it := small.node(root).item(rank)
-			c.value = appendSplice(c.value, t, rank, 0, &it)
-			c.splice(t, rank, 0, &it)
+			s := splice{tree: t, rank: rank, inserts: true, item: small.node(root).item(rank)}
+			c.value = s.append(c.value)
+			c.spliceTree(s)
 		}
 	}
 	c.r.work += c.splices * spliceCost / 4

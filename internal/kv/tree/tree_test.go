@@ -19,17 +19,19 @@ type store struct {
 	record  []byte
 	pending *Checkpoint // not written yet
 	long    int         // number of long runs
+	reads   int         // number of round trips for pages
 }
 
 func (s *store) restart() {
 	cfg := Config{
 		PageBytes: 64 << s.rng.IntN(4), CheckpointBytes: 300, CheckpointChanges: 12, MaxRecordBytes: 1200, MaxDirtyNodes: 40,
-		Work: 2000, CacheBytes: 1 << (9 + s.rng.IntN(12)),
+		BufferBytes: []int{0, 16, 64, 256}[s.rng.IntN(4)], Work: 2000, CacheBytes: 1 << (9 + s.rng.IntN(12)),
 	}
 	s.cache, s.pending = NewCache(cfg, func() ID { s.lastID++; return s.lastID }), nil
 }
 
 func (s *store) ReadPages(r *Reader) {
+	s.reads++
 	for _, p := range r.Missing {
 		if page := s.pages[p.ID]; page != nil {
 			r.Supply(p.ID, page)
@@ -163,7 +165,9 @@ func TestCollectionMatchesModel(t *testing.T) {
 				s.restart()
 			}
 			if round%20 == 0 {
-				s.checkItems(seed, model)
+				if s.checkItems(seed, model); keyed {
+					s.checkFind(seed, model[0])
+				}
 				s.checkPages(seed, faults)
 			}
 		}
@@ -189,6 +193,18 @@ func (s *store) checkItems(seed uint64, model [Trees][]Item) {
 		all := slices.Collect(snapshot.Items(t, 0, snapshot.Len(t)))
 		if !slices.EqualFunc(forward, want[from:to], equal) || !slices.EqualFunc(backward, forward, equal) || !slices.EqualFunc(all, want, equal) {
 			s.Fatalf("seed %d: tree %d differs from its model, which has %d items", seed, t, len(want))
+		}
+	}
+}
+
+// checkFind searches the first tree for keys that it has, and for keys that it lacks.
+func (s *store) checkFind(seed uint64, model []Item) {
+	c := (&Reader{Cache: s.cache, Host: s}).OpenSnapshot(s.record)
+	for i := range 2000 {
+		key := fmt.Appendf(nil, "%06d", i)
+		want, exists := slices.BinarySearchFunc(model, key, func(a Item, k []byte) int { return bytes.Compare(a.Key, k) })
+		if rank, value, found := c.Find(0, key); rank != want || found != exists || found && !bytes.Equal(value, model[want].Value) {
+			s.Fatalf("seed %d: key %s: rank %d, found %t; the model has rank %d, found %t", seed, key, rank, found, want, exists)
 		}
 	}
 }

@@ -28,7 +28,7 @@ type pagedWorld struct {
 func newEmptyPagedWorld(configure func(*step.Config)) *pagedWorld {
 	x := &pagedWorld{World: newFastWorld(3, 1)}
 	x.Config.Trees = tree.Config{
-		PageBytes: 64, CheckpointBytes: 60, CheckpointChanges: 2, MaxRecordBytes: 200, MaxDirtyNodes: 4, Work: 1 << 16, CacheBytes: 1,
+		PageBytes: 64, BufferBytes: 48, CheckpointBytes: 60, CheckpointChanges: 2, MaxRecordBytes: 200, MaxDirtyNodes: 4, Work: 1 << 16, CacheBytes: 1,
 	}
 	x.Config.HotBytes = 0
 	configure(&x.Config)

@@ -50,6 +50,7 @@ func (p *Params) drawCollections() {
 		c.CollectMillis = 60_000
 	}
 	p.drawPurgeTimers()
+	c.Trees.BufferBytes = pick(p.stream(0xc0b0), 0, 48, 48, 100, 256)
 }
 
 func (p *Params) describeCollections() string {

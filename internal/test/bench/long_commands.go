@@ -12,6 +12,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"text/tabwriter"
@@ -20,6 +21,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/test/bench/load"
+	"github.com/distributedstorage/ds/internal/test/bench/results"
 	"github.com/distributedstorage/ds/internal/test/bench/targets"
 )
 
@@ -30,26 +32,45 @@ func longCommandFlags(s *settings) *flag.FlagSet {
 	f.StringVar(&s.parties, "parties", "store", "`patterns` that select targets")
 	f.Float64Var(&s.rate, "rate", 1000, "SETs per second of the other clients")
 	f.IntVar(&s.keys, "members", 1_000_000, "size of the collections")
-	s.rounds, s.seconds, s.connections = 1, 3, 50
+	f.IntVar(&s.rounds, "rounds", 5, "measurements of each command, each on a new store")
+	f.Float64Var(&s.seconds, "seconds", 5, "minimum duration of one measurement, which includes the deletion of pages")
+	s.connections = 50
 	s.addBinaryFlags(f)
 	return f
 }
 
-// measureLongCommands measures the latency of other clients during each long command, and for a second after
-// it.
+// longCommandRow holds the measurements of one command in milliseconds, one for each round.
+type longCommandRow struct {
+	command                 string
+	took, p50, p99, longest []float64
+}
+
+// measureLongCommands measures the latency of other clients during each long command, and for at least a
+// second after it.
 func measureLongCommands(ctx context.Context, s *settings, kinds []targets.Kind, dir string) error {
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	defer w.Flush()
-	fmt.Fprintln(w, "party\tcommand\tits ms\tothers' p50 ms\tp99 ms\tlongest ms")
+	fmt.Fprintln(w, "party\tcommand\tits ms\tothers' p50 ms\tp99 ms\tlongest ms\tlowest … highest")
 	for _, k := range kinds {
-		if err := s.runLongCommands(ctx, w, k, dir); err != nil {
-			return fmt.Errorf("%s: %w", k.Name, err)
+		rows := []longCommandRow{
+			{command: "PING"}, {command: "PING"}, {command: "HGETALL hash"}, {command: "SUNIONSTORE union set set"},
+			{command: fmt.Sprint("LTRIM list 0 ", s.keys/10)}, {command: "RENAME zset renamed"}, {command: "DEL hash renamed set union"},
+		}
+		for range s.rounds {
+			if err := s.runLongCommands(ctx, rows, k, dir); err != nil {
+				return fmt.Errorf("%s: %w", k.Name, err)
+			}
+		}
+		for _, r := range rows[1:] { // the first is a warm-up
+			fmt.Fprintf(w, "%s\t%s\t%.0f\t%.1f\t%.1f\t%.1f\t%.1f … %.1f\n", k.Name, r.command, results.Median(r.took),
+				results.Median(r.p50), results.Median(r.p99), results.Median(r.longest), slices.Min(r.longest), slices.Max(r.longest))
 		}
 	}
 	return nil
 }
 
-func (s *settings) runLongCommands(ctx context.Context, w io.Writer, k targets.Kind, dir string) (err error) {
+// runLongCommands starts a target, and adds a round to each row.
+func (s *settings) runLongCommands(ctx context.Context, rows []longCommandRow, k targets.Kind, dir string) (err error) {
 	target, err := k.Start(ctx, dir)
 	if err != nil {
 		return err
@@ -59,25 +80,26 @@ func (s *settings) runLongCommands(ctx context.Context, w io.Writer, k targets.K
 	if err := cmp.Or(fillMembers(ctx, rdb, s.keys, true), resizeList(ctx, rdb, s.keys)); err != nil {
 		return err
 	}
-	commands := []string{"PING", "PING", "HGETALL hash", "SUNIONSTORE union set set", fmt.Sprint("LTRIM list 0 ", s.keys/10), "RENAME zset renamed", "DEL hash renamed set union"}
-	for i, command := range commands {
+	ms := func(d time.Duration) float64 { return d.Seconds() * 1000 }
+	for i := range rows {
+		r := &rows[i]
 		var ended atomic.Bool
 		var took time.Duration
 		failure := make(chan error, 1)
 		go func() {
 			began := time.Now()
-			failure <- sendAndDiscard(target.Addr.String(), command)
+			err := sendAndDiscard(target.Addr.String(), r.command)
 			took = time.Since(began)
-			time.AfterFunc(max(time.Second, time.Duration(s.seconds)*time.Second-took), func() { ended.Store(true) })
+			time.AfterFunc(max(time.Second, time.Duration(s.seconds*float64(time.Second))-took), func() { ended.Store(true) })
+			failure <- err
 		}()
 		work := load.Work{Command: "SET", Keys: 1000, Value: s.value, Depth: 1}
 		o, err := load.Run(load.Plan{Addr: target.Addr, Connections: s.connections, Work: work, For: time.Hour, Rate: s.rate, Enough: ended.Load})
 		if err = cmp.Or(err, <-failure); err != nil {
-			return fmt.Errorf("%s: %w", command, err)
+			return fmt.Errorf("%s: %w", r.command, err)
 		}
-		if ms := func(d time.Duration) float64 { return d.Seconds() * 1000 }; i > 0 { // the first is a warm-up
-			fmt.Fprintf(w, "%s\t%s\t%.0f\t%.1f\t%.1f\t%.1f\n", k.Name, command, ms(took), ms(o.Quantile(0.5)), ms(o.Quantile(0.99)), ms(o.Quantile(1)))
-		}
+		r.took, r.p50 = append(r.took, ms(took)), append(r.p50, ms(o.Quantile(0.5)))
+		r.p99, r.longest = append(r.p99, ms(o.Quantile(0.99))), append(r.longest, ms(o.Quantile(1)))
 	}
 	return nil
 }

@@ -29,15 +29,13 @@ type LongRun struct {
 
 // longRuns shares the core's time among long runs.
 type longRuns struct {
-	paused      []*task // FIFO
-	nextSliceAt int64   // as Now.Mono
-	heavy       int     // runs that have used more than lightSlices
-	heavyEnded  condition
+	paused     []*task // FIFO
+	heavy      int     // runs that have used more than lightSlices
+	heavyEnded condition
 }
 
 const (
-	// sliceIntervalMillis is the minimum time between the starts of two slices. Other requests run in
-	// between.
+	// sliceIntervalMillis is the time between the starts of two slices. Other requests run in between.
 	sliceIntervalMillis = 1
 	// Only maxHeavyRuns may continue beyond lightSlices, which bounds their memory.
 	lightSlices, maxHeavyRuns = 8, 4
@@ -148,10 +146,11 @@ func (run *LongRun) MoveAnchor(id tree.ID, keys ...Key) {
 
 func (m *Manager) countLostPage() { m.Stats.PagesLost++ }
 
-// resumePausedRun gives the next slice to the run that has waited longest, if one is due.
-func (m *Manager) resumePausedRun() {
-	if runs := &m.longRuns; len(runs.paused) > 0 && m.Time.LastMono >= runs.nextSliceAt {
+// Tick gives a time slice to the task that has waited longest. Other steps start no slice, because their
+// replies and requests would wait for it.
+func (m *Manager) Tick() {
+	if runs := &m.longRuns; len(runs.paused) > 0 {
 		runs.paused[0].wake()
-		runs.paused, runs.nextSliceAt = runs.paused[1:], m.Time.LastMono+sliceIntervalMillis*1e6
+		runs.paused = runs.paused[1:]
 	}
 }

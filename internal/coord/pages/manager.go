@@ -100,7 +100,6 @@ func (m *Manager) Advance() {
 	if m.advancePurger(); !m.Busy() {
 		return
 	}
-	m.resumePausedRun()
 	for again := true; again; again = m.Runnable() {
 		m.tasks.runReady()
 		m.reads.send(m)

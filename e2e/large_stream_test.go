@@ -16,7 +16,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// The limits that apply if DS_STREAM_ENTRIES is set. They need an idle machine.
+// The limits that apply if DS_STREAM_ENTRIES or DS_LIST_JOBS is set. They need an idle machine.
 const (
 	minShareOfSET = 0.6
 	maxStall      = 50 * time.Millisecond

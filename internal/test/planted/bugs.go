@@ -213,6 +213,7 @@ var DirectedBugs = []Info{
 	{"AnchorOverwritten", ruleAnchorMoves, "a first checkpoint overwrites the anchor that RENAME has written", 0},
 	{"EvictedTreeCounts", ruleEvictedFree, "the pages of an evicted tree count until they are deleted", 0},
 	{"FieldsMakeVolatile", ruleOwnTTL, "a volatile policy evicts a hash of which only the fields expire", 0},
+	{"JoinRetried", ruleJoinOnce, "a transaction that lacks pages runs again for each key that it shares with a batch", 0},
 	{"PopNeedsSpace", ruleDrain, "a pop is refused because it lengthens the log", 0},
 	{"CheckpointNeedsSpace", ruleDrain, "the checkpoint of a shrinking collection is refused by full servers", 0},
 	{"ServerIgnoresDrain", ruleDrain, "a full server refuses the writes that drain a collection", 0},

@@ -107,6 +107,7 @@ var (
 	rulePins           = Rule{Collections, "a snapshot's pages stay until it is dropped"}
 	ruleEvictedFree    = Rule{Collections, "eviction counts an evicted tree as free at once"}
 	ruleVolumeMarked   = Rule{Collections, "a volume is marked before its first collection"}
+	ruleJoinOnce       = Rule{Collections, "a transaction that lacks pages does not try again to join a batch"}
 	ruleDrain          = Rule{Collections, "a nearly full server takes pops, checkpoints and swaps"}
 	ruleFieldStaysGone = Rule{Collections, "a field that a client has seen expire stays expired"}
 	ruleFieldIsChange  = Rule{Collections, "the expiry of a field is a change for WATCH"}

@@ -25,6 +25,7 @@ var ruleChecks = []struct {
 	{"a checkpoint keeps the anchor of RENAME", crashesAroundFirstCheckpoint, []planted.Bug{"AnchorOverwritten"}},
 	{"evicted trees count as free", evictTrees, []planted.Bug{"EvictedTreeCounts"}},
 	{"volatile policies ignore field expiry", evictBesideExpiringFields, []planted.Bug{"FieldsMakeVolatile"}},
+	{"a transaction that lacks pages tries one batch", joinWithoutPages, []planted.Bug{"JoinRetried"}},
 	{"a full store can be drained", drainFullStore, []planted.Bug{"PopNeedsSpace", "CheckpointNeedsSpace", "ServerIgnoresDrain"}},
 }
 
@@ -211,6 +212,36 @@ func evictBesideExpiringFields() error {
 	x.Limit = step.Limit{Bytes: 1, Policy: wire.OnlyVolatile | wire.Random, Samples: 5}
 	if x.Pass(1000); x.do("exists fields").N != 1 || x.do("exists both").N != 0 {
 		return fmt.Errorf("%d keys are left, want only the hash without a TTL of its own", x.countRecords(0)/2)
+	}
+	return nil
+}
+
+// joinWithoutPages queues a transaction that lacks pages behind one with the same five keys. That may cost it
+// one run more than it needs by itself.
+func joinWithoutPages() error {
+	x := newPagedWorld(func(*step.Config) {})
+	defer x.Close()
+	runs, last := 0, parseStatement("lindex list 50")
+	lindex, counted := last.Cmd, *last.Cmd
+	counted.Run = func(r *command.Record, a *command.Args, e *command.Env) command.Reply {
+		runs++
+		return lindex.Run(r, a, e)
+	}
+	last.Cmd = &counted
+	countRuns := func(ends ...step.Statement) int {
+		var inputs []step.Input
+		for i, end := range ends {
+			statements := []step.Statement{parseStatement("incr a"), parseStatement("incr b"), parseStatement("incr c"), parseStatement("incr d"), end}
+			inputs = append(inputs, step.Input{Kind: step.InRequest, Op: step.OpExec, Conn: step.ConnID(1 + i), Tag: 1, Statements: statements})
+		}
+		x.Pass(200)
+		runs = 0
+		x.Router.Step(inputs...)
+		x.Pass(200)
+		return runs
+	}
+	if alone, queued := countRuns(last), countRuns(parseStatement("llen list"), last); alone < 2 || queued > alone+1 {
+		return fmt.Errorf("the transaction runs %d times by itself, and %d times behind another", alone, queued)
 	}
 	return nil
 }

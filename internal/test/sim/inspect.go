@@ -104,6 +104,9 @@ func (s *Server) Healthy() bool {
 		s.Disk == serverdisk.Faults{} && s.in.isHealthy(now) && s.out.isHealthy(now)
 }
 
+// Desynced reports whether an earlier fault has left the server's link waiting for bytes that never come.
+func (s *Server) Desynced() bool { return s.in.desynced || s.out.desynced }
+
 // SetNetworkFaults sets the faults of the server's link, in each direction.
 func (s *Server) SetNetworkFaults(in, out NetworkFaults) { s.in.faults, s.out.faults = in, out }
 

@@ -271,6 +271,7 @@ func (pc *pageChecker) checkNoGarbage(hl *healer) {
 		hl.router.startRouter()
 		hl.awaitConvergence()
 	}
+	pc.syncExpiringKeys()
 	visit() // a key may expire during the pass
 	stored := pc.storedRecords()
 	if len(stored) == 0 {
@@ -294,6 +295,19 @@ func (pc *pageChecker) checkNoGarbage(hl *healer) {
 		if !named[r.name] && !(pc.damaged[r.name.Tree] && named[hiddenName{Tree: r.name.Tree}]) {
 			pc.failf("BOUNDED", "", "%s is garbage, and has outlived a pass of the collector; a key holds the tree: %v",
 				r, named[hiddenName{Tree: r.name.Tree}])
+		}
+	}
+}
+
+// syncExpiringKeys syncs the replicas of keys with a TTL. With relaxed durability, the newest durable record
+// may be an overwritten one, whose pages are unknown.
+func (pc *pageChecker) syncExpiringKeys() {
+	for _, h := range pc.workload.histories {
+		for _, k := range h.keys {
+			srv := pc.w.Servers[pc.w.Holders(k.partition())[0]]
+			if head, _, _, _ := srv.Store().Read(k.DB, k.Name, nil); head.Expiry != 0 && srv.Unsynced() {
+				_, _ = srv.Store().Sync() // after an error the pages count as garbage, and the check fails
+			}
 		}
 	}
 }

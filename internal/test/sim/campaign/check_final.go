@@ -35,11 +35,15 @@ func (fc *finalChecker) checkFinalState() {
 	}
 	fc.checkDigestsEqual()
 	fc.checkPlacement()
-	deleted := fc.internals().Vitals().Pages.PagesDeleted
+	pageChanges := func() int64 {
+		stats := fc.internals().Vitals().Pages
+		return stats.PagesWritten + stats.PagesDeleted
+	}
+	before := pageChanges()
 	fc.w.Pass(2500) // let lazy journal writes finish
 	// A hash field may have just expired. Its purge takes time, and with tiny lanes it leaves hints to heal.
 	purging := func() bool {
-		return fc.internals().Idle() != nil || fc.internals().Vitals().Pages.PagesDeleted > deleted && len(fc.internals().Debts()) > 0
+		return fc.internals().Idle() != nil || pageChanges() > before && len(fc.internals().Debts()) > 0
 	}
 	for waited := 0; waited < 10_000 && purging(); waited += 100 {
 		fc.w.Pass(100)

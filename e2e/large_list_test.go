@@ -38,26 +38,23 @@ func TestListLargerThanMemory(t *testing.T) {
 
 	s.push(jobs)
 	s.dropPageCache()
-	s.expectQuick("RENAME", "queue", "renamed")
-	s.expectQuick("RENAME", "renamed", "queue")
+	s.expectQuick("OK", "RENAME", "queue", "renamed")
+	s.expectQuick("OK", "RENAME", "renamed", "queue")
+	s.expectNoneDied() // the restart would hide it
 	s.killLeader()
-	s.expectQuick("RPUSH", "queue", jobBody(jobs))
+	s.expectQuick(int64(jobs+1), "RPUSH", "queue", jobBody(jobs))
 	s.drain(jobs + 1)
 
 	s.push(jobs)
 	s.dropPageCache()
 	before, began := s.diskUsage(), time.Now()
-	s.expectQuick("DEL", "queue")
-	must(t, testbed.Until(ctx, time.Minute, "three quarters of the disk space are back", func(context.Context) (bool, string) {
+	s.expectQuick(int64(1), "DEL", "queue")
+	must(t, testbed.Until(ctx, time.Minute, "the volumes have a tenth of the size of the jobs' replicas", func(context.Context) (bool, string) {
 		used := s.diskUsage()
-		return used < before/4, fmt.Sprint(used, " of ", before, " bytes")
+		return used < jobs*len(jobBody(0))*testbed.Replicas/10, fmt.Sprint(used, " of ", before, " bytes")
 	}))
 	t.Logf("the volumes shrink from %d to %d MiB in %v", before>>20, s.diskUsage()>>20, time.Since(began))
-	for _, service := range s.Services() {
-		if died, err := s.Died(ctx, service); died || err != nil {
-			t.Errorf("%s has died: %v, %v", service, died, err)
-		}
-	}
+	s.expectNoneDied()
 }
 
 // largeList is a store with three routers, whose key "queue" is a list of numbered jobs.
@@ -98,9 +95,11 @@ func (s largeList) drain(jobs int) {
 	s.t.Logf("draining takes %v", time.Since(began))
 }
 
-func (s largeList) expectQuick(command ...any) {
+func (s largeList) expectQuick(want any, command ...any) {
 	began := time.Now()
-	must(s.t, s.client.Do(s.ctx, command...).Err())
+	if got, err := s.client.Do(s.ctx, command...).Result(); got != want {
+		s.t.Fatalf("%s returns %v, %v", command[0], got, err)
+	}
 	took := time.Since(began)
 	if s.t.Logf("%s takes %v", command[0], took); took > maxStall {
 		s.t.Errorf("%s takes more than %v", command[0], maxStall)
@@ -134,7 +133,8 @@ func (s largeList) volumes() []string {
 // dropPageCache evicts only the files of the volumes.
 func (s largeList) dropPageCache() {
 	for _, dir := range s.volumes() {
-		must(s.t, command(time.Minute, "find", dir, "-ignore_readdir_race", "-type", "f", "-exec", "dd", "if={}", "iflag=nocache", "count=0", ";"))
+		const evict = `for file; do dd if="$file" iflag=nocache count=0 || [ ! -e "$file" ] || exit 1; done`
+		must(s.t, command(time.Minute, "find", dir, "-ignore_readdir_race", "-type", "f", "-exec", "sh", "-c", evict, "sh", "{}", "+"))
 	}
 }
 

@@ -71,9 +71,13 @@ func TestStreamLargerThanMemory(t *testing.T) {
 	if t.Logf("%d XADDs and %d SETs in the same time: %.2f", adds, sets, share); timed && share < minShareOfSET {
 		t.Errorf("XADD has less than %v of the rate of SET", minShareOfSET)
 	}
+	s.expectNoneDied()
+}
+
+func (s *store) expectNoneDied() {
 	for _, service := range s.Services() {
-		if died, err := s.Died(ctx, service); died || err != nil {
-			t.Errorf("%s has died: %v, %v", service, died, err)
+		if died, err := s.Died(s.ctx, service); died || err != nil {
+			s.t.Errorf("%s has died: %v, %v", service, died, err)
 		}
 	}
 }

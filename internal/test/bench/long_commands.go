@@ -4,6 +4,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -33,7 +34,7 @@ func longCommandFlags(s *settings) *flag.FlagSet {
 	f.Float64Var(&s.rate, "rate", 1000, "SETs per second of the other clients")
 	f.IntVar(&s.keys, "members", 1_000_000, "size of the collections")
 	f.IntVar(&s.rounds, "rounds", 5, "measurements of each command, each on a new store")
-	f.Float64Var(&s.seconds, "seconds", 5, "minimum duration of one measurement, which includes the deletion of pages")
+	f.Float64Var(&s.seconds, "seconds", 5, "minimum duration of one measurement; pages are deleted after the command")
 	s.connections = 50
 	s.addBinaryFlags(f)
 	return f
@@ -69,6 +70,9 @@ func measureLongCommands(ctx context.Context, s *settings, kinds []targets.Kind,
 	return nil
 }
 
+// connectTime lets the other clients connect before the command starts.
+const connectTime = 200 * time.Millisecond
+
 // runLongCommands starts a target, and adds a round to each row.
 func (s *settings) runLongCommands(ctx context.Context, rows []longCommandRow, k targets.Kind, dir string) (err error) {
 	target, err := k.Start(ctx, dir)
@@ -86,13 +90,13 @@ func (s *settings) runLongCommands(ctx context.Context, rows []longCommandRow, k
 		var ended atomic.Bool
 		var took time.Duration
 		failure := make(chan error, 1)
-		go func() {
+		time.AfterFunc(connectTime, func() {
 			began := time.Now()
 			err := sendAndDiscard(target.Addr.String(), r.command)
 			took = time.Since(began)
 			time.AfterFunc(max(time.Second, time.Duration(s.seconds*float64(time.Second))-took), func() { ended.Store(true) })
 			failure <- err
-		}()
+		})
 		work := load.Work{Command: "SET", Keys: 1000, Value: s.value, Depth: 1}
 		o, err := load.Run(load.Plan{Addr: target.Addr, Connections: s.connections, Work: work, For: time.Hour, Rate: s.rate, Enough: ended.Load})
 		if err = cmp.Or(err, <-failure); err != nil {
@@ -104,7 +108,8 @@ func (s *settings) runLongCommands(ctx context.Context, rows []longCommandRow, k
 	return nil
 }
 
-// sendAndDiscard runs an inline command, and reads its whole reply without parsing it.
+// sendAndDiscard runs an inline command, and reads its whole reply without parsing it. An empty or
+// truncated reply is an error.
 func sendAndDiscard(addr, command string) error {
 	conn, err := net.Dial("tcp", addr)
 	if err != nil {
@@ -115,9 +120,16 @@ func sendAndDiscard(addr, command string) error {
 		return err
 	}
 	r := bufio.NewReaderSize(conn, 256<<10)
-	if first, err := r.ReadString('\n'); err != nil || strings.HasPrefix(first, "-") {
+	if first, err := r.ReadString('\n'); err != nil || first[0] == '-' || first[1] == '0' {
 		return cmp.Or(err, errors.New(strings.TrimSpace(first)))
 	}
-	_, err = io.Copy(io.Discard, r)
-	return err
+	const quitReply = "+OK\r\n"
+	rest, err := r.Peek(r.Size())
+	for ; err == nil; rest, err = r.Peek(r.Size()) {
+		_, _ = r.Discard(len(rest) - len(quitReply))
+	}
+	if !bytes.HasSuffix(rest, []byte(quitReply)) {
+		return fmt.Errorf("the reply is truncated: %w", err)
+	}
+	return nil
 }

@@ -35,7 +35,7 @@ type longRuns struct {
 }
 
 const (
-	// sliceIntervalMillis is the time between the starts of two slices. Other requests run in between.
+	// sliceIntervalMillis is the interval of ticks while a task waits for a slice. Other requests run in between.
 	sliceIntervalMillis = 1
 	// Only maxHeavyRuns may continue beyond lightSlices, which bounds their memory.
 	lightSlices, maxHeavyRuns = 8, 4
@@ -146,8 +146,8 @@ func (run *LongRun) MoveAnchor(id tree.ID, keys ...Key) {
 
 func (m *Manager) countLostPage() { m.Stats.PagesLost++ }
 
-// Tick gives a time slice to the task that has waited longest. Other steps start no slice, because their
-// replies and requests would wait for it.
+// Tick gives a time slice to the task that has waited longest. Other steps resume no paused task, because
+// their replies and requests would wait for it.
 func (m *Manager) Tick() {
 	if runs := &m.longRuns; len(runs.paused) > 0 {
 		runs.paused[0].wake()

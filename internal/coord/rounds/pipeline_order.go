@@ -37,6 +37,19 @@ func (s *Stalls) Delays(r *Request) bool {
 	return len(s.counts) > 0 && !r.stalls && !r.waited && s.counts[r.Conn] > 0
 }
 
+// CompareAdmission orders the requests that have only been stalled after those that wait for admission. Other
+// requests for its keys pass a stalled one, so it counts as arriving when its stall ends. Otherwise it could see
+// a client's later write, and still precede that client's earlier request.
+func CompareAdmission(a, b *Request) int {
+	switch aWaits, bWaits := a.waited || a.stalls, b.waited || b.stalls; {
+	case aWaits == bWaits:
+		return 0
+	case aWaits:
+		return -1
+	}
+	return 1
+}
+
 // RecordWait records that r waits for admission.
 func (s *Stalls) RecordWait(r *Request) {
 	if r.Txn != nil && r.Txn.open {

@@ -41,7 +41,7 @@ type Admission struct {
 	// they do not overtake a transaction.
 	TxnPartitions reqtable.PartitionSet
 	until         int64             // end of the wait, in monotonic milliseconds
-	Queue         []*rounds.Request // waiting requests, oldest first
+	Queue         []*rounds.Request // waiting requests; oldest first, except as in rounds.CompareAdmission
 }
 
 // HoldAll makes all requests wait for servers, for at most --away-after from now.
@@ -174,6 +174,7 @@ func (c *Admission) ResumeStalled() {
 func (c *Admission) retryQueue() {
 	why, timedOut := c.blockReason(), c.Time.MonoMillis >= c.until
 	queue := c.Queue
+	slices.SortStableFunc(queue, rounds.CompareAdmission)
 	c.Queue, c.TxnPartitions = c.Queue[:0], reqtable.PartitionSet{}
 	for _, r := range queue {
 		r.AdmittedAt = c.Time.LastMono // the wait does not count as latency

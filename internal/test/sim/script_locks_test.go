@@ -120,14 +120,7 @@ func TestScriptSeesPipelineInOrder(t *testing.T) {
 // that key waits, and the pipeline's next write goes ahead. A script that finds the key must wait too.
 func TestScriptWaitsForAdmission(t *testing.T) {
 	s := newHarness(t, nil)
-	keyOn := func(serverUp bool) string {
-		for i := 0; ; i++ {
-			if key := fmt.Sprint("k", i); s.Holds(kv.HashKey(0, []byte(key)).Partition(), 2) == serverUp {
-				return key
-			}
-		}
-	}
-	first, second := keyOn(false), keyOn(true)
+	first, second := s.findKey(false), s.findKey(true)
 	s.Router.Kill()
 	s.Servers[0].Kill()
 	s.Servers[1].Kill()
@@ -141,4 +134,38 @@ func TestScriptWaitsForAdmission(t *testing.T) {
 	if got[0] != "2" {
 		t.Errorf("the script returns %q", got[0])
 	}
+}
+
+// findKey returns a key that has a replica on server 2, or one that has none.
+func (s *harness) findKey(onServer2 bool) string {
+	for i := 0; ; i++ {
+		if key := fmt.Sprint("k", i); s.Holds(kv.HashKey(0, []byte(key)).Partition(), 2) == onServer2 {
+			return key
+		}
+	}
+}
+
+// TestStalledRequestLosesItsTurn stalls a transaction behind its client's script, while a later client's read
+// waits for admission and its next write goes ahead. The transaction sees that write, so it must follow the read.
+func TestStalledRequestLosesItsTurn(t *testing.T) {
+	s := newHarness(t, nil)
+	first, second := s.findKey(false), s.findKey(true)
+	s.Router.Kill()
+	for _, srv := range s.Servers {
+		srv.Kill()
+	}
+	must(s.Router.Start())
+	s.send(false, fmt.Sprintf("eval %s : return redis.call('exists', '%[1]s')", second))
+	stalled := s.send(false, "incr "+first, "exists "+second)
+	s.conn++
+	read := s.send(false, "exists "+first)
+	s.send(false, "set "+second+" 1")
+	for _, n := range []int{2, 0, 1} {
+		must(s.Servers[n].Start())
+		s.Pass(Config().AwayMillis / 4)
+	}
+	if s.Pass(1000); s.answers[stalled] != "[1 1]" || s.answers[read] != "0" {
+		t.Errorf("the transaction returns %q, and the read %q", s.answers[stalled], s.answers[read])
+	}
+	s.requireIdle()
 }

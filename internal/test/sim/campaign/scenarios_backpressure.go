@@ -138,6 +138,7 @@ func pausedRouter(t *scenario) bool {
 		t.do(command.Set)
 	}
 	t.advance(cfg.DeadlineMillis)
+	t.r.w.Router.Step(step.Input{Kind: step.InTick}) // an idle router may not have compared those responses yet
 	for _, n := range t.replicas {
 		t.server(n).HoldOut = true
 	}

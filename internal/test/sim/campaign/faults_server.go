@@ -214,6 +214,9 @@ func (si *serverInjector) insertForeignRecord(s *Step) bool {
 		Version: kv.Version{Seq: uint64(si.w.Now().Wall+int64(s.Roll%20_000)-5000) << 16, Router: foreignRouter}, Kind: kv.Live,
 		Length: uint32(len(value)), Checksum: kv.Checksum(kv.Live, 0, value),
 	}
+	if head.Version.Epoch() != 0 { // the clock is before 1970, so this is no timestamp version
+		return false
+	}
 	if si.model.collectedNewer(k, head) || si.out.Seen[stateLostAdopted]+si.out.Seen[stateOlderAdopted] > 0 {
 		return false
 	}

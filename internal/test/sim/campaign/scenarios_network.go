@@ -139,6 +139,9 @@ func (t *scenario) writeForeignRecord(k *Key, holders ...int) *oracle.Call {
 		Version: kv.Version{Seq: uint64(r.w.Now().Wall+int64(2000+t.rng.IntN(10_000))) << 16, Router: foreignRouter}, Kind: kv.Live,
 		Length: uint32(len(value)), Checksum: kv.Checksum(kv.Live, 0, value),
 	}
+	if head.Version.Epoch() != 0 { // the clock is before 1970, so this is no timestamp version
+		return nil
+	}
 	if hint := r.hint(k); r.model.collectedNewer(k, head) || hint.Head.Newer(head) {
 		return nil
 	}

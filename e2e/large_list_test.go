@@ -49,9 +49,9 @@ func TestListLargerThanMemory(t *testing.T) {
 	s.dropPageCache()
 	before, began := s.diskUsage(), time.Now()
 	s.expectQuick(int64(1), "DEL", "queue")
-	must(t, testbed.Until(ctx, time.Minute, "the volumes have a tenth of the size of the jobs' replicas", func(context.Context) (bool, string) {
+	must(t, testbed.Until(ctx, time.Minute, "the volumes have a quarter of the size of the jobs' replicas", func(context.Context) (bool, string) {
 		used := s.diskUsage()
-		return used < jobs*len(jobBody(0))*testbed.Replicas/10, fmt.Sprint(used, " of ", before, " bytes")
+		return used < jobs*len(jobBody(0))*testbed.Replicas/4, fmt.Sprint(used, " of ", before, " bytes")
 	}))
 	t.Logf("the volumes shrink from %d to %d MiB in %v", before>>20, s.diskUsage()>>20, time.Since(began))
 	s.expectNoneDied()

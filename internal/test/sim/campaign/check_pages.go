@@ -294,11 +294,12 @@ func (pc *pageChecker) checkNoGarbage(hl *healer) {
 	named = map[hiddenName]bool{}
 	visit()
 	for _, r := range pc.storedRecords() {
+		anchor := hiddenName{Tree: r.name.Tree}
 		// The purge of a field may write pages just before their key expires.
-		if anchor := (hiddenName{Tree: r.name.Tree}); namedBefore[anchor] && !named[anchor] && !slices.Contains(stored, r) {
+		if namedBefore[anchor] && !named[anchor] && !slices.Contains(stored, r) {
 			continue
 		}
-		held := named[hiddenName{Tree: r.name.Tree}] || namedBefore[hiddenName{Tree: r.name.Tree}]
+		held := named[anchor] || namedBefore[anchor]
 		if !named[r.name] && !namedBefore[r.name] && !(pc.damaged[r.name.Tree] && held) {
 			pc.failf("BOUNDED", "", "%s is garbage, and has outlived a pass of the collector; a key holds the tree: %v", r, held)
 		}

@@ -210,11 +210,8 @@ func (si *serverInjector) insertForeignRecord(s *Step) bool {
 		return false
 	}
 	value := fmt.Appendf(nil, "f%d.", s.Roll)
-	head := kv.Head{
-		Version: kv.Version{Seq: uint64(si.w.Now().Wall+int64(s.Roll%20_000)-5000) << 16, Router: foreignRouter}, Kind: kv.Live,
-		Length: uint32(len(value)), Checksum: kv.Checksum(kv.Live, 0, value),
-	}
-	if head.Version.Epoch() != 0 { // the clock is before 1970, so this is no timestamp version
+	head, ok := makeForeignHead(si.w.Now().Wall+int64(s.Roll%20_000)-5000, value)
+	if !ok {
 		return false
 	}
 	if si.model.collectedNewer(k, head) || si.out.Seen[stateLostAdopted]+si.out.Seen[stateOlderAdopted] > 0 {
@@ -234,4 +231,14 @@ func (si *serverInjector) insertForeignRecord(s *Step) bool {
 		si.cover(stateForeign)
 	}
 	return outcome[0].Code == wire.Applied
+}
+
+// makeForeignHead returns the head of a record that a router of an earlier release wrote at a Unix time in
+// milliseconds. ok is false before 1970, when no timestamp version exists.
+func makeForeignHead(wall int64, value []byte) (head kv.Head, ok bool) {
+	head = kv.Head{
+		Version: kv.Version{Seq: uint64(wall) << 16, Router: foreignRouter}, Kind: kv.Live,
+		Length: uint32(len(value)), Checksum: kv.Checksum(kv.Live, 0, value),
+	}
+	return head, head.Version.Epoch() == 0
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/test/sim"
@@ -135,11 +134,8 @@ func smallValueLostBeforeLarge(t *scenario) bool {
 func (t *scenario) writeForeignRecord(k *Key, holders ...int) *oracle.Call {
 	r := t.r
 	value := fmt.Appendf(nil, "a%d.", r.tag)
-	head := kv.Head{
-		Version: kv.Version{Seq: uint64(r.w.Now().Wall+int64(2000+t.rng.IntN(10_000))) << 16, Router: foreignRouter}, Kind: kv.Live,
-		Length: uint32(len(value)), Checksum: kv.Checksum(kv.Live, 0, value),
-	}
-	if head.Version.Epoch() != 0 { // the clock is before 1970, so this is no timestamp version
+	head, ok := makeForeignHead(r.w.Now().Wall+int64(2000+t.rng.IntN(10_000)), value)
+	if !ok {
 		return nil
 	}
 	if hint := r.hint(k); r.model.collectedNewer(k, head) || hint.Head.Newer(head) {

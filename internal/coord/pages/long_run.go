@@ -35,7 +35,7 @@ type longRuns struct {
 }
 
 const (
-	// sliceIntervalMillis is the interval of ticks while a task waits for a slice. Other requests run in between.
+	// sliceIntervalMillis is the interval of ticks while a task waits for a slice.
 	sliceIntervalMillis = 1
 	// Only maxHeavyRuns may continue beyond lightSlices, which bounds their memory.
 	lightSlices, maxHeavyRuns = 8, 4

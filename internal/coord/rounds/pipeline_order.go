@@ -38,8 +38,8 @@ func (s *Stalls) Delays(r *Request) bool {
 }
 
 // CompareAdmission orders the requests that have only been stalled after those that wait for admission. Other
-// requests for its keys pass a stalled one, so it counts as arriving when its stall ends. Otherwise it could see
-// a client's later write, and still precede that client's earlier request.
+// requests for its keys pass a stalled one, so it counts as arriving when its stall ends. Otherwise it could
+// see a client's later write, and still precede that client's earlier request.
 func CompareAdmission(a, b *Request) int {
 	switch aWaits, bWaits := a.waited || a.stalls, b.waited || b.stalls; {
 	case aWaits == bWaits:

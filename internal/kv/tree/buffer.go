@@ -50,8 +50,8 @@ func (n *node) appendToBuffer(i int, s splice, capacity int) bool {
 	return true
 }
 
-// flushBuffer applies the buffer of item i to its child, and returns the child's new ref and the change of its
-// count. It leaves n unchanged, so the caller must store the ref and clear the buffer.
+// flushBuffer applies the buffer of item i to its child, and returns the child's new ref and the change of
+// its count. It leaves n unchanged, so the caller must store the ref and clear the buffer.
 func (c *Collection) flushBuffer(n *node, i int) (child ref, growth int) {
 	child, buffer := n.ref(i), n.buffer(i)
 	inserted, removed := countItems(buffer, 0)

@@ -14,7 +14,7 @@
 // the changed nodes as new pages (copy-on-write). A later write of the key names the new roots and truncates
 // the log: the swap. Then the replaced pages are garbage.
 //
-// A change in the middle of a tree waits in a buffer of an inner node, and moves down with others (buffer.go).
+// A change in the middle of a tree waits in a buffer of an inner node, and moves down later (buffer.go).
 // So a checkpoint of changes at random places writes far fewer pages than there are leaves that they affect.
 //
 // The trees in memory are a cache of the record and its pages. They are compared with the record before each

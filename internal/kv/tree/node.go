@@ -46,7 +46,7 @@ func decodeRef(b []byte) ref {
 //	item  | key length | value length | key | value |
 //
 // A leaf has level 0. In an inner node, an item's key is a lower bound of its subtree, and greater than all
-// keys of the previous subtree. The key of the first item is unused. The value is a buffer, followed by a ref.
+// keys of the previous subtree. The key of the first item is unused. The value is a buffer and then a ref.
 type node struct {
 	buf []byte
 	at  []uint32 // offset of each item, and of the end

@@ -146,7 +146,8 @@ func (s *harness) findKey(onServer2 bool) string {
 }
 
 // TestStalledRequestLosesItsTurn stalls a transaction behind its client's script, while a later client's read
-// waits for admission and its next write goes ahead. The transaction sees that write, so it must follow the read.
+// waits for admission and its next write goes ahead. The transaction sees that write, so it must follow the
+// read.
 func TestStalledRequestLosesItsTurn(t *testing.T) {
 	s := newHarness(t, nil)
 	first, second := s.findKey(false), s.findKey(true)

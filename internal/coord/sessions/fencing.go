@@ -94,7 +94,7 @@ func (c *Fencing) compareRouter(s *peers.Server, ses *wire.Session) Fenced {
 		}
 	case ses.Epoch < c.Config.Epoch:
 		l, ok := c.Incarnations.find(ses.Epoch)
-		if ok && ses.JournalSequence <= l.Seq && !c.unknownVersion(ses, l.Ceiling) && !c.unknownFlush(ses.Flushes) && !c.unknownSwap(ses.Layout) {
+		if ok && ses.JournalSequence <= l.Seq && !c.unknownVersion(ses, l.Ceiling) && !c.unknownFlush(ses.Flushes) && !c.unknownLayout(ses.Layout) {
 			return Unfenced
 		}
 	case ses.Epoch == c.Config.Epoch && s.Welcomed:
@@ -132,10 +132,11 @@ func (c *Fencing) unknownFlush(table []byte) bool {
 	return false
 }
 
-// unknownSwap reports whether the layout of a server's hello has a SWAPDB that the journal does not have.
-func (c *Fencing) unknownSwap(layout []byte) bool {
+// unknownLayout reports whether the layout in a server's hello has a replica move or a SWAPDB that the journal
+// does not have. A layout from before an adoption does not count: the adoption gave up its server.
+func (c *Fencing) unknownLayout(layout []byte) bool {
 	l := &placement.Layout{}
-	return l.Decode(layout) && c.Layout.Version.Less(l.Version) && l.Databases != c.Layout.Databases
+	return l.Decode(layout) && c.Layout.Version.Less(l.Version) && l.Version.Epoch() >= c.History.Adopted.Epoch
 }
 
 // fence stops serving immediately, for a reason that server s has revealed. With --adopt, a router that was

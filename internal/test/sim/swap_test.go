@@ -172,23 +172,6 @@ func TestSwapWaitsForTheJournal(t *testing.T) {
 	}
 }
 
-// TestVolumeWithoutSwapIsFenced starts the router from a copy of its volume that lacks only a swap.
-func TestVolumeWithoutSwapIsFenced(t *testing.T) {
-	s := newHarness(t, nil)
-	s.expect("OK", s.requestIn(0, "set k zero"))
-	s.Pass(5000)
-	restore := s.Router.Snapshot()
-	s.expect("OK", swapRequest(0, 1))
-	s.Router.Kill()
-	restore(s.Router)
-	s.restart()
-	s.expect("NOTSERVING", s.requestIn(0, "get k"))
-	s.Router.Kill()
-	s.Config.Adopt = true
-	s.restart()
-	s.expect("zero", s.requestIn(1, "get k"))
-}
-
 // restart starts a router that is down, and lets the servers connect.
 func (s *harness) restart() {
 	must(s.Router.Start())

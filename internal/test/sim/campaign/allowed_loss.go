@@ -26,7 +26,6 @@ type lossAllowance struct {
 
 	survivors       map[int]kv.Head      // newest surviving record, by key whose newest record was lost
 	lossyPartitions map[dbPartition]bool // partitions in which the router may report a loss
-	newest          []kv.Head            // newest durable record before the volume was replaced, by key
 	collected       []kv.Head            // newest record that a server had collected when the volume was replaced, by key
 }
 
@@ -55,7 +54,7 @@ func (la *lossAllowance) allowLoss(change func()) {
 	for i := range la.p.Keys {
 		collected[i] = la.model.newestCollected(&la.p.Keys[i])
 	}
-	la.newest, la.collected = had, collected
+	la.collected = collected
 	clear(la.model.collected) // the router no longer knows which replicas are authoritative
 	for i := range la.p.Keys {
 		k := &la.p.Keys[i]
@@ -92,9 +91,8 @@ func newer(a, b kv.Head) kv.Head {
 	return a
 }
 
-// resolveAllowedLosses sets each affected key, in the history, to its newest surviving record. adopted is
-// false if the router has found nothing to adopt.
-func (la *lossAllowance) resolveAllowedLosses(adopted bool) {
+// resolveAllowedLosses sets each affected key, in the history, to its newest surviving record.
+func (la *lossAllowance) resolveAllowedLosses() {
 	for _, srv := range la.w.Servers {
 		srv.Persist() // what a server reported must survive, or two outcomes would be valid
 	}
@@ -106,12 +104,12 @@ func (la *lossAllowance) resolveAllowedLosses(adopted bool) {
 	}
 	for i := range la.p.Keys {
 		least, allowed := la.survivors[i]
-		k := &la.p.Keys[i]
-		left := la.model.newestDurable(k)
-		if !allowed && (adopted || !la.newest[i].Newer(left) || !la.model.onUnrecordedReplica(k, la.newest[i], false)) {
+		if !allowed {
 			continue
 		}
-		if least.Newer(left) && !la.model.onUnrecordedReplica(k, least, adopted) {
+		k := &la.p.Keys[i]
+		left := la.model.newestDurable(k)
+		if least.Newer(left) && !la.model.onUnrecordedReplica(k, least) {
 			la.failf("NOLOSS", string(k.Name), "%s was %s on a disk when the journal was lost, and is %s after the adoption",
 				k.Name, la.w.Head(least), la.w.Head(left))
 		}

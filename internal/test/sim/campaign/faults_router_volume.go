@@ -245,7 +245,7 @@ func (ri *routerInjector) onAdopted(kind step.EventKind) {
 	}
 	givenUp := ri.givenUp
 	ri.model.adopting, ri.backup, ri.givenUp = false, nil, 0
-	ri.allowedLoss.resolveAllowedLosses(kind == step.EventAdopted)
+	ri.allowedLoss.resolveAllowedLosses()
 	ri.allowedLoss.allowLeftovers(givenUp)
 }
 

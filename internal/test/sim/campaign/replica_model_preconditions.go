@@ -117,13 +117,12 @@ func (rm *replicaModel) hasUnrecordedJoin() bool {
 
 // onUnrecordedReplica reports whether record h is on a server whose joining only the lost journal had
 // recorded. The journal kept such a record as if no server had it, and an adoption does not find it.
-// Without an adoption, the router ignores the layouts that servers have stored.
-func (rm *replicaModel) onUnrecordedReplica(k *Key, h kv.Head, adopted bool) bool {
+func (rm *replicaModel) onUnrecordedReplica(k *Key, h kv.Head) bool {
 	for n, srv := range rm.w.Servers {
 		if rm.w.Holds(k.partition(), placement.Server(n)) || !srv.Alive() || srv.DurableHead(k.DB, k.Name) != h {
 			continue
 		}
-		if known := (&placement.Layout{}); !adopted || !known.Decode(srv.Store().Layout()) || known.Places.Copy(k.partition(), placement.Server(n)) < 0 {
+		if known := (&placement.Layout{}); !known.Decode(srv.Store().Layout()) || known.Places.Copy(k.partition(), placement.Server(n)) < 0 {
 			return true
 		}
 	}

@@ -1,0 +1,63 @@
+package sim
+
+import "testing"
+
+// TestVolumeWithoutSwapIsFenced starts the router from a copy of its volume that lacks only a swap.
+func TestVolumeWithoutSwapIsFenced(t *testing.T) {
+	s := newHarness(t, nil)
+	s.expect("OK", s.requestIn(0, "set k zero"))
+	s.Pass(5000)
+	restore := s.Router.Snapshot()
+	s.expect("OK", swapRequest(0, 1))
+	s.Router.Kill()
+	restore(s.Router)
+	s.restart()
+	s.expect("NOTSERVING", s.requestIn(0, "get k"))
+	s.Router.Kill()
+	s.Config.Adopt = true
+	s.restart()
+	s.expect("zero", s.requestIn(1, "get k"))
+}
+
+// TestVolumeWithoutResizeIsFenced starts the router from a copy of its volume that lacks only a resize. The
+// servers have not had a heartbeat since, so only their layout shows that the copy is outdated.
+func TestVolumeWithoutResizeIsFenced(t *testing.T) {
+	s := newHarness(t, nil)
+	s.expect("OK", s.requestIn(0, "set k zero"))
+	s.addStandby()
+	s.Pass(5000)
+	restore := s.Router.Snapshot()
+	s.resize(resizeTo(4, 2))
+	s.Router.Kill()
+	restore(s.Router)
+	s.restart()
+	s.expect("NOTSERVING", s.requestIn(0, "get k"))
+	s.Router.Kill()
+	s.Config.Adopt = true
+	s.restart()
+	s.expect("zero", s.requestIn(0, "get k"))
+}
+
+// TestLayoutOfServerThatWasGivenUpDoesNotFence lets a server return after an adoption that did not wait for
+// it. The server keeps a layout that the adopted journal never had, also across the router's restarts.
+func TestLayoutOfServerThatWasGivenUpDoesNotFence(t *testing.T) {
+	s := newHarness(t, nil)
+	s.Servers[0].Kill()
+	s.Servers[1].Kill()
+	s.submit(swapRequest(0, 1))
+	s.Pass(1000)
+	if len(s.Servers[2].Store().Layout()) == 0 {
+		t.Fatal("the server has not stored the swap")
+	}
+	s.Servers[2].Kill()
+	must(s.Servers[0].Start())
+	must(s.Servers[1].Start())
+	s.Config.GiveUp = 1 << 2
+	s.adoptWithEmptyVolume()
+	must(s.Servers[2].Start())
+	s.Pass(5000)
+	s.Router.Kill()
+	s.Config.Adopt, s.Config.GiveUp = false, 0
+	s.restart()
+	s.expect("OK", s.requestIn(0, "set k v"))
+}

@@ -270,9 +270,9 @@ func (l *recovery) resumeLog(chain []*segment) error {
 
 // zeroTail overwrites everything after the segment's end with zeros.
 func (s *segment) zeroTail() error {
-	zeros := make([]byte, hugePage)
-	for at := s.end; at < s.size; at += hugePage {
-		if _, err := s.file.WriteAt(zeros[:min(s.size-at, hugePage)], at); err != nil {
+	zeros := make([]byte, zeroFillBytes)
+	for at := s.end; at < s.size; at += zeroFillBytes {
+		if _, err := s.file.WriteAt(zeros[:min(s.size-at, zeroFillBytes)], at); err != nil {
 			return err
 		}
 	}

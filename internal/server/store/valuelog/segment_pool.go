@@ -211,9 +211,9 @@ func (f *segmentPool) createSegment(generation uint32, size int64, reuse *segmen
 // zero-filled.
 const minSyncsForZeroFill = 16
 
-// hugePage is the size of a huge page, in bytes. Linux caches an aligned write of this size in one huge
-// page, which is fastest.
-const hugePage = 2 << 20
+// zeroFillBytes is how many zeros one system call writes. A write of megabytes occupies a core, and then the
+// disk, for milliseconds, and the log's syncs wait for both.
+const zeroFillBytes = 256 << 10
 
 // allocate allocates a file's blocks between the offsets from and size, leaving earlier data intact.
 //
@@ -230,9 +230,9 @@ func allocate(file vfs.File, from, size int64, zeroFill bool) error {
 	if err == nil && !zeroFill {
 		at = size - 1 // writing the last byte sets the file size
 	}
-	zeros := make([]byte, min(size-at, hugePage))
-	for ; at < size; at += hugePage {
-		if _, err := file.WriteAt(zeros[:min(size-at, hugePage)], at); err != nil {
+	zeros := make([]byte, min(size-at, zeroFillBytes))
+	for ; at < size; at += zeroFillBytes {
+		if _, err := file.WriteAt(zeros[:min(size-at, zeroFillBytes)], at); err != nil {
 			return err
 		}
 		if _, err := file.SyncTo(at); err != nil {

@@ -34,7 +34,7 @@ func (s *Store) paceMaintenance(written int64) {
 	if s.err() != nil {
 		return
 	}
-	s.log.pool.replenish(s.log.segmentSize(0))
+	s.log.pool.replenish(s.log.segmentSize(0), s.lowOnSpace())
 	if err := s.log.pool.failed; err != nil && !hostfs.IsFull(err) {
 		_ = s.fail(fmt.Errorf("creating a segment: %w", err))
 		return
@@ -236,10 +236,7 @@ func (l *log) preallocatedBytes() int64 {
 	if l.pool.next != nil {
 		left += l.pool.next.size
 	}
-	for _, s := range l.pool.spare {
-		left += s.size
-	}
-	return left
+	return left + l.pool.spareBytes()
 }
 
 // compactStep reads a chunk of the segment in the background, and then rewrites its live records.

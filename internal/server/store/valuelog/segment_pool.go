@@ -12,8 +12,9 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
-// This file preallocates, recycles and deletes segment files in the background, and keeps a reserve of them
-// for a full disk.
+// This file preallocates and recycles segment files in the background, and keeps a reserve of them for a full
+// disk.
+
 // backgroundTask runs one piece of I/O at a time off the store's goroutine. The work returns a completion
 // function, which the store runs in finish.
 type backgroundTask struct {
@@ -69,6 +70,7 @@ type segmentPool struct {
 	spare      []*segment // segments without live data
 	failed     error      // why the next segment or the reserve could not be created
 	tried      time.Time
+	pacer      deletionPacer
 	syncs      atomic.Int32 // log syncs since the last new file was started
 }
 
@@ -79,28 +81,22 @@ const retryDelay = 250 * time.Millisecond
 // and one for compaction.
 const reservedSegments = 2
 
-// replenish creates the next segment if it is missing, and refills the reserve. It deletes surplus spare
-// segments, except one for reuse.
-func (f *segmentPool) replenish(size int64) {
+// replenish creates the next segment if it is missing, and refills the reserve. Otherwise it deletes surplus
+// spare segments.
+func (f *segmentPool) replenish(size int64, lowOnSpace bool) {
 	f.task.finish(false)
 	if f.next != nil && len(f.spare) >= reservedSegments && hostfs.IsFull(f.failed) {
 		f.failed = nil
 	}
 	retry := f.failed == nil || f.task.inline || time.Since(f.tried) > retryDelay
-	switch n := len(f.spare); {
+	switch {
 	case f.task.busy:
 	case f.next == nil && (retry || f.findReusable(size, 0) >= 0):
 		f.prepareNext(size, 0)
-	case n < reservedSegments && retry:
+	case len(f.spare) < reservedSegments && retry:
 		f.startCreate(size, nil, func(made *segment) { f.spare = append(f.spare, made) })
-	case n > reservedSegments+1 || n > 0 && !f.canReuse(f.spare[0], size):
-		gone := f.spare[0]
-		f.spare = f.spare[1:]
-		f.task.start(func() func() {
-			_ = gone.file.Close()
-			_ = hostfs.RemoveGradually(f.fs, f.name(gone.generation)) // on failure, the next Open finds the file
-			return func() {}
-		})
+	default:
+		f.deleteSurplus(size, lowOnSpace)
 	}
 }
 
@@ -108,21 +104,9 @@ func (f *segmentPool) replenish(size int64) {
 func (f *segmentPool) replenishIfFailed(size int64) {
 	if f.failed != nil {
 		f.task.finish(true)
-		f.replenish(size)
+		f.replenish(size, true)
 		f.task.finish(true)
 	}
-}
-
-// deleteSpare deletes a spare segment to free disk space, and reports whether it did.
-func (f *segmentPool) deleteSpare() bool {
-	f.task.finish(true)
-	if len(f.spare) == 0 {
-		return false
-	}
-	gone := f.spare[0]
-	f.spare = f.spare[1:]
-	_ = gone.file.Close() // the file has no live data
-	return f.fs.Remove(f.name(gone.generation)) == nil
 }
 
 // canReuse reports whether a spare segment is close enough to size to be reused. On a full disk any segment
@@ -162,6 +146,9 @@ func (f *segmentPool) prepareNext(size, need int64) {
 func (f *segmentPool) startCreate(size int64, reuse *segment, put func(*segment)) {
 	f.tried = time.Now()
 	f.generation++
+	if reuse == nil {
+		f.pacer.credit += size // so that segments that await deletion never make the volume grow
+	}
 	generation, zeroFill := f.generation, reuse == nil && f.syncs.Swap(0) >= minSyncsForZeroFill
 	f.task.start(func() func() {
 		made, err := f.createSegment(generation, size, reuse, zeroFill)

@@ -18,7 +18,6 @@ func (c *Fencing) HandleHello(in *step.Input) {
 		return
 	}
 	ses := *f.Session
-	c.observeLayout(&ses)
 	code, text := c.checkSettings(&ses)
 	c.Mismatch.record(&ses, code)
 	if code != 0 {

@@ -1,6 +1,10 @@
 package sim
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
+)
 
 // TestVolumeWithoutSwapIsFenced starts the router from a copy of its volume that lacks only a swap.
 func TestVolumeWithoutSwapIsFenced(t *testing.T) {
@@ -60,4 +64,29 @@ func TestLayoutOfServerThatWasGivenUpDoesNotFence(t *testing.T) {
 	s.Config.Adopt, s.Config.GiveUp = false, 0
 	s.restart()
 	s.expect("OK", s.requestIn(0, "set k v"))
+}
+
+// TestAdoptionIgnoresForeignLayout mounts another store's volume in one server during an adoption. Whether
+// the operator gives that server up or mounts its own volume, the other store's layout must not be adopted.
+func TestAdoptionIgnoresForeignLayout(t *testing.T) {
+	other := newHarness(t, func(c *step.Config) { c.Cluster[0]++; c.Journal[0]++ })
+	other.expect("OK", swapRequest(0, 1))
+	other.Servers[2].Stop()
+	for _, giveUp := range []uint64{0, 1 << 2} {
+		s := newHarness(t, nil)
+		s.expect("OK", s.requestIn(0, "set k zero"))
+		s.Router.Kill()
+		s.Servers[0].Stop()
+		s.Servers[2].Stop()
+		own := s.Servers[2].Swap(other.Servers[2].Snapshot())
+		must(s.Servers[2].Start())
+		s.Config.GiveUp = giveUp
+		s.adoptWithEmptyVolume()
+		s.Servers[2].Stop()
+		s.Servers[2].Swap(own)
+		must(s.Servers[2].Start())
+		must(s.Servers[0].Start())
+		s.reconnectServers()
+		s.expect("zero", s.requestIn(0, "get k"))
+	}
 }

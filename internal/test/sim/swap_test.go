@@ -175,6 +175,11 @@ func TestSwapWaitsForTheJournal(t *testing.T) {
 // restart starts a router that is down, and lets the servers connect.
 func (s *harness) restart() {
 	must(s.Router.Start())
+	s.reconnectServers()
+}
+
+// reconnectServers lets the servers connect, also those that were refused.
+func (s *harness) reconnectServers() {
 	for range 10 {
 		for _, server := range s.Servers {
 			server.ClearRefusal()

@@ -40,6 +40,7 @@ func Open(dir string, o Options) (*Store, error) {
 	s.cache = valuecache.New(min(o.CacheBytes, s.quota.MaxCacheBytes()))
 	s.warmup.task = newBackgroundTask(o.Synchronous)
 	s.log.pool = &segmentPool{fs: o.FS, dir: dir, logf: o.Logf, task: newBackgroundTask(o.Synchronous)}
+	s.log.pool.deletion = newBackgroundTask(o.Synchronous)
 	s.log.pool.minSize, s.log.pool.slack = segmentLimits(dir, &o)
 	s.log.segments = make([]*segment, 1)
 	if err := s.load(&o); err != nil {

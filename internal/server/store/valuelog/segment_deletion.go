@@ -10,7 +10,7 @@ const (
 	// minDeletionRate is the lowest rate at which surplus segments are deleted, in bytes per second.
 	minDeletionRate = 8 << 20
 
-	// deletionSeconds is the longest time that a surplus segment waits for its deletion.
+	// deletionSeconds is the time over which a backlog is spread, if the lowest rate would take longer.
 	deletionSeconds = 20
 )
 
@@ -26,27 +26,30 @@ type deletionPacer struct {
 func (p *deletionPacer) addCredit(now time.Time, backlog int64) {
 	p.rate = max(p.rate, minDeletionRate, backlog/deletionSeconds)
 	if !p.updated.IsZero() {
-		p.credit += int64(float64(p.rate) * min(now.Sub(p.updated), time.Second).Seconds())
+		p.credit += int64(float64(p.rate) * now.Sub(p.updated).Seconds())
 	}
 	p.updated = now
 }
 
 // hasSurplus reports whether the first spare segment should be deleted. The pool keeps the reserve and one
-// segment for reuse, if their size is suitable.
+// segment for reuse, if their size is suitable. It replaces an unsuitable reserve one segment at a time.
 func (f *segmentPool) hasSurplus(size int64) bool {
 	n := len(f.spare)
-	return n > reservedSegments+1 || n > 0 && !f.canReuse(f.spare[0], size)
+	return n > reservedSegments+1 || n >= reservedSegments && !f.canReuse(f.spare[0], size)
 }
 
-// deleteSurplus starts deleting as many surplus segments as the pacer allows. While the disk is low on
-// space, each call deletes one.
+// deleteSurplus starts deleting as many surplus segments as the pacer allows, or all of them if the disk is
+// low on space.
 func (f *segmentPool) deleteSurplus(size int64, lowOnSpace bool) {
+	f.deletion.finish(false)
 	switch {
+	case f.deletion.busy:
+		return
 	case !f.hasSurplus(size):
 		f.pacer = deletionPacer{}
 		return
-	case lowOnSpace || f.task.inline:
-		f.pacer = deletionPacer{credit: f.spare[0].size}
+	case lowOnSpace || f.deletion.inline:
+		f.pacer = deletionPacer{credit: f.spareBytes()}
 	default:
 		f.pacer.addCredit(time.Now(), f.spareBytes())
 	}
@@ -62,7 +65,7 @@ func (f *segmentPool) deleteSurplus(size int64, lowOnSpace bool) {
 
 // startDelete deletes segments in the background.
 func (f *segmentPool) startDelete(segments []*segment) {
-	f.task.start(func() func() {
+	f.deletion.start(func() func() {
 		for _, s := range segments {
 			_ = s.file.Close()
 			_ = hostfs.RemoveGradually(f.fs, f.name(s.generation)) // on failure, the next Open finds the file
@@ -81,7 +84,7 @@ func (f *segmentPool) spareBytes() (bytes int64) {
 
 // deleteSpare deletes a spare segment to free disk space, and reports whether it did.
 func (f *segmentPool) deleteSpare() bool {
-	f.task.finish(true)
+	f.awaitTasks()
 	if len(f.spare) == 0 {
 		return false
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
 // The pacer spreads a backlog of any size evenly, and clears it in time.
@@ -31,7 +32,7 @@ const surplusSize = 1 << 30
 
 // newSurplusPool returns a pool with the next segment and ten spare ones.
 func newSurplusPool(t *testing.T) *segmentPool {
-	pool := &segmentPool{fs: vfs.NewMem(), dir: "/", task: newBackgroundTask(false)}
+	pool := &segmentPool{fs: vfs.NewMem(), dir: "/", task: newBackgroundTask(false), deletion: newBackgroundTask(false)}
 	for pool.generation < 11 {
 		pool.generation++
 		s, err := pool.createSegment(pool.generation, 1, nil, false)
@@ -48,7 +49,7 @@ func newSurplusPool(t *testing.T) *segmentPool {
 
 func expectFiles(t *testing.T, pool *segmentPool, want int) {
 	t.Helper()
-	pool.task.finish(true)
+	pool.awaitTasks()
 	if names, err := pool.fs.List("/"); err != nil || len(names) != want {
 		t.Fatalf("the pool has %d files, want %d (error: %v)", len(names), want, err)
 	}
@@ -58,10 +59,28 @@ func TestDeletionIsPacedUnlessSpaceIsLow(t *testing.T) {
 	pool := newSurplusPool(t)
 	pool.replenish(surplusSize, false)
 	expectFiles(t, pool, 11)
-	for want := 10; want >= 0; want-- {
-		pool.replenish(surplusSize, true)
-		expectFiles(t, pool, max(want, 1+reservedSegments+1))
+	pool.replenish(surplusSize, true)
+	expectFiles(t, pool, 1+reservedSegments+1)
+}
+
+func TestRotationDoesNotWaitForDeletion(t *testing.T) {
+	pool, rotated := newSurplusPool(t), make(chan struct{})
+	pool.fs = errorfs.Wrap(pool.fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpRemove {
+			select {
+			case <-rotated:
+			case <-time.After(10 * time.Second):
+				t.Error("the log waits for a deletion")
+			}
+		}
+		return nil
+	}))
+	pool.replenish(surplusSize, true)
+	if _, err := pool.takeNext(surplusSize, 0); err != nil {
+		t.Error(err)
 	}
+	close(rotated)
+	expectFiles(t, pool, 1+reservedSegments+1)
 }
 
 // Segments that await deletion do not accumulate while the log needs new files of another size.

@@ -70,8 +70,10 @@ type segmentPool struct {
 	spare      []*segment // segments without live data
 	failed     error      // why the next segment or the reserve could not be created
 	tried      time.Time
-	pacer      deletionPacer
 	syncs      atomic.Int32 // log syncs since the last new file was started
+
+	deletion backgroundTask // separate from task, because the log waits for the next segment
+	pacer    deletionPacer
 }
 
 // retryDelay is the time between attempts to create a segment on a full disk.
@@ -103,10 +105,16 @@ func (f *segmentPool) replenish(size int64, lowOnSpace bool) {
 // replenishIfFailed retries synchronously after a segment could not be created.
 func (f *segmentPool) replenishIfFailed(size int64) {
 	if f.failed != nil {
-		f.task.finish(true)
+		f.awaitTasks()
 		f.replenish(size, true)
-		f.task.finish(true)
+		f.awaitTasks()
 	}
+}
+
+// awaitTasks waits until no segment is being created or deleted.
+func (f *segmentPool) awaitTasks() {
+	f.task.finish(true)
+	f.deletion.finish(true)
 }
 
 // canReuse reports whether a spare segment is close enough to size to be reused. On a full disk any segment
@@ -198,9 +206,15 @@ func (f *segmentPool) createSegment(generation uint32, size int64, reuse *segmen
 // zero-filled.
 const minSyncsForZeroFill = 16
 
-// zeroFillBytes is how many zeros one system call writes. A write of megabytes occupies a core, and then the
-// disk, for milliseconds, and the log's syncs wait for both.
-const zeroFillBytes = 256 << 10
+const (
+	// zeroFillBytes is how many zeros one system call writes. A write of megabytes occupies a core, and then
+	// the disk, for milliseconds, and the log's syncs wait for both.
+	zeroFillBytes = 256 << 10
+
+	// fullSyncBytes is how many zeros share a sync on file systems where writeback cannot be started without
+	// waiting for it.
+	fullSyncBytes = 2 << 20
+)
 
 // allocate allocates a file's blocks between the offsets from and size, leaving earlier data intact.
 //
@@ -218,12 +232,17 @@ func allocate(file vfs.File, from, size int64, zeroFill bool) error {
 		at = size - 1 // writing the last byte sets the file size
 	}
 	zeros := make([]byte, min(size-at, zeroFillBytes))
-	for ; at < size; at += zeroFillBytes {
+	for syncAt := at; at < size; at += zeroFillBytes {
 		if _, err := file.WriteAt(zeros[:min(size-at, zeroFillBytes)], at); err != nil {
 			return err
 		}
-		if _, err := file.SyncTo(at); err != nil {
+		if at < syncAt {
+			continue
+		}
+		if full, err := file.SyncTo(at); err != nil {
 			return err
+		} else if full {
+			syncAt = at + fullSyncBytes
 		}
 	}
 	return file.Sync()
@@ -241,6 +260,7 @@ func (f *segmentPool) takeNext(size, need int64) (*segment, error) {
 		f.task.finish(true)
 	}
 	if f.next == nil && hostfs.IsFull(f.failed) { // now the reserve may be used
+		f.deletion.finish(true)
 		f.prepareNext(size, need)
 		f.task.finish(true)
 	}
@@ -254,7 +274,7 @@ func (f *segmentPool) takeNext(size, need int64) (*segment, error) {
 
 // close waits for background work and closes the unused segment files.
 func (f *segmentPool) close() {
-	f.task.finish(true)
+	f.awaitTasks()
 	for _, s := range append(f.spare, f.next) {
 		if s != nil {
 			_ = s.file.Close() // the file has no live data

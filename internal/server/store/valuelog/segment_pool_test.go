@@ -33,3 +33,25 @@ func TestFailedRecyclingFreesSpace(t *testing.T) {
 		})
 	}
 }
+
+// fullSyncFile counts the calls of SyncTo, which are full syncs as on XFS.
+type fullSyncFile struct {
+	vfs.File
+	syncs int
+}
+
+func (f *fullSyncFile) SyncTo(int64) (bool, error) {
+	f.syncs++
+	return true, nil
+}
+
+func TestZeroFillLimitsFullSyncs(t *testing.T) {
+	file, err := vfs.NewMem().Create("segment", vfs.WriteCategoryUnspecified)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := &fullSyncFile{File: file}
+	if err := allocate(f, 0, 3*fullSyncBytes, true); err != nil || f.syncs != 3 {
+		t.Errorf("%d syncs, want 3 (error: %v)", f.syncs, err)
+	}
+}

@@ -142,7 +142,7 @@ func (s *Store) cacheFromImage(g *segment) bool {
 // latestBefore returns the newest segment older than generation, or nil.
 func (s *Store) latestBefore(generation uint32) (latest *segment) {
 	for _, g := range s.log.segments {
-		if g != nil && g.generation < generation && (latest == nil || g.generation > latest.generation) {
+		if g != nil && g.live > 0 && g.generation < generation && (latest == nil || g.generation > latest.generation) {
 			latest = g
 		}
 	}

@@ -147,6 +147,9 @@ func (cw *clientWorkload) handleReply(rp step.Reply, b []byte) {
 	if rp.Code == step.ReplyFault {
 		c.Fault, c.Unknown, c.NoEffect = rp.Fault, rp.Fault == fault.Unknown, rp.Fault != fault.Unknown
 		cw.out.Replies[rp.Fault.Prefix()]++
+		if cmd := c.In.Cmd; c.Unknown && (cmd == command.Get || cmd == command.GetRange || cmd == oracle.Head) {
+			c.ExpiredBy = cw.internals().Vitals().Expiry
+		}
 	} else {
 		cw.out.Replies["answered"]++
 		c.Ended, c.High = cw.clock, cw.internals().Vitals().Expiry

@@ -154,6 +154,13 @@ func (pt *pageTracker) LosingVolume(n placement.Server, older serverdisk.Volume)
 	}
 }
 
+// lastCopyIsCorrupt reports whether server n has a corrupt page or anchor that no other server has.
+func (pt *pageTracker) lastCopyIsCorrupt(n int) bool {
+	return slices.ContainsFunc(pt.order, func(r *hiddenRecord) bool {
+		return pt.damaged[r.name.Tree] && pt.w.Servers[n].IsCorrupt(r.DB, r.Name) && !pt.model.newestOnOtherServer(n, &r.Key).Exists()
+	})
+}
+
 // LosingPower cuts the histories whose acknowledged writes may be lost. Their pages must survive.
 func (pt *pageTracker) LosingPower(n placement.Server) {
 	if !pt.relaxedDurability() {

@@ -70,6 +70,7 @@ func (r *run) addCollections() {
 		pageTracker: newPageTracker(r.env, r.model, r.collections), values: map[kv.Head][]byte{}, holders: map[tree.ID]treeHolder{},
 	}
 	r.clients.collections, r.w.Disks = r.collections, r.pages
+	r.servers.pages = r.pages.pageTracker
 	r.w.OnEvent = func(ev step.Event) {
 		r.pages.onEvent(&ev)
 		r.onEvent(ev)

@@ -63,6 +63,8 @@ func (si *serverInjector) damageFile(s *Step) bool {
 	si.model.mayHaveLost[s.Server] = true
 	err := srv.Start()
 	switch {
+	case err == nil && si.pages != nil && si.pages.lastCopyIsCorrupt(s.Server):
+		srv.Kill() // the store would never converge, and no client can delete a page
 	case err == nil && (srv.Durable() >= confirmed || si.model.rollbackIsDetected(s.Server, srv.Durable())):
 		si.cover(stateDamagedOpened)
 		return true

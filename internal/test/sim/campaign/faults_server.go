@@ -97,6 +97,7 @@ type serverInjector struct {
 	liveness   *livenessChecker
 	durability *durabilityChecker
 	timed      *timedFaults
+	pages      *pageTracker // nil without collections
 
 	backups []*backup // by server; nil if there is none
 }

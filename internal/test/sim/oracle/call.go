@@ -41,6 +41,10 @@ type Call struct {
 
 	Match string // the value that a DELIFEQ compares with; In.Value is the value that a call writes
 
+	// ExpiredBy is the expiry time at which a read failed with an unknown outcome, and otherwise 0. Such a read
+	// may have replaced an expired value with a tombstone, which stays if a restart sets expiry time back.
+	ExpiredBy int64
+
 	Partitions []byte // the set that a step.OpCount counts
 
 	Unknown  bool       // the outcome is unknown
@@ -65,6 +69,13 @@ type Call struct {
 // command.Bulk; if it cannot, the reply stays HeadCode.
 func (c *Call) isRead() bool {
 	return c.In.Cmd == command.Get || c.In.Cmd == command.GetRange || c.In.Cmd == Head && !c.fromListing
+}
+
+// expiryRemoval returns the removal that a read with ExpiredBy may have caused.
+func (c *Call) expiryRemoval() *Call {
+	removal := *c
+	removal.In.Cmd = command.DelIfEQ
+	return &removal
 }
 
 // Request returns the request as the router receives it.

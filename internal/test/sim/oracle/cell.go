@@ -106,8 +106,11 @@ func (s cell) head(c *Call) (bool, cell) {
 	return ok, s
 }
 
-// delIf removes the key if it has the value that the client names.
+// delIf removes the key if it has the value that the client names, or if it has expired by c.ExpiredBy.
 func (s cell) delIf(c *Call) (bool, cell) {
+	if s.low != 0 && s.low <= c.ExpiredBy {
+		return true, cell{}
+	}
 	if !s.live || s.value != c.Match {
 		return c.Unknown || c.N == 0, s
 	}

@@ -79,6 +79,9 @@ func (h *History) callsOnKey(key int, db kv.DB, d unknownLevel) (calls []*Call) 
 	doubts := false
 	for _, c := range h.Calls {
 		mine := c.Key == key || c.Key == AllKeys && c.In.DB == db
+		if c.ExpiredBy != 0 && d == unknownAll {
+			c = c.expiryRemoval()
+		}
 		if !mine || c.NoEffect || c.In.Op == step.OpList || c.In.Op == step.OpCount || c.Unknown && (c.isRead() || !h.includes(c, d)) {
 			continue
 		}

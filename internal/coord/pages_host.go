@@ -42,6 +42,8 @@ func (h pagesHost) DatabasesWithExpiringFields() (dbs []kv.DB) {
 
 func (h pagesHost) HasSuspectVersions() bool { return len(h.c.history.Suspect.List) > 0 }
 
+func (h pagesHost) IsSuspect(p kv.Partition) bool { return h.c.history.Suspect.Any(p) }
+
 func (h pagesHost) AllReplicasUp(p kv.Partition) bool {
 	return h.c.peers.ReadyCopies(p) == h.c.base.AllCopies(p)
 }

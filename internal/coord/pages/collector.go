@@ -29,6 +29,7 @@ type collector struct {
 	flushes bool  // the running pass follows a flush
 	wanted  bool  // see CollectSoon
 	leaked  bool  // a tree that is in use may have pages that it does not need
+	corrupt bool  // see OnCorruptPage
 }
 
 // urgentDivisor is how much sooner than Config.CollectMillis a pass starts if garbage is likely.
@@ -39,6 +40,10 @@ func (m *Manager) OnFlush() { m.collector.flushed = true }
 
 // CollectSoon makes the next pass an urgent one, because space is short.
 func (m *Manager) CollectSoon() { m.collector.wanted = true }
+
+// OnCorruptPage is called when a page has no intact replica. Its partition stays suspect until the page is
+// deleted, so the next pass does not wait for that. It skips the trees that a suspect version could affect.
+func (m *Manager) OnCorruptPage() { m.collector.corrupt = true }
 
 // CollectingFlush reports whether the collector has yet to find the trees of a flushed database.
 func (m *Manager) CollectingFlush() bool {
@@ -51,10 +56,11 @@ func (m *Manager) Collecting() bool { return m.collector.running }
 
 func (m *Manager) collectorDue() bool {
 	c, interval := &m.collector, m.Config.CollectMillis
-	if c.leaked || c.flushed || c.wanted {
+	if m.mayCollect() && (c.leaked || c.flushed || c.wanted) {
 		interval /= urgentDivisor
 	}
-	return !c.running && m.Time.MonoMillis-c.endedAt >= interval && m.core.HasHiddenRecords() && m.mayCollect()
+	return !c.running && m.Time.MonoMillis-c.endedAt >= interval && m.core.HasHiddenRecords() &&
+		(m.mayCollect() || c.corrupt && m.Serving && !m.Failed)
 }
 
 // mayCollect reports whether the records that the collector reads are final.
@@ -62,8 +68,8 @@ func (m *Manager) mayCollect() bool { return m.Serving && !m.Failed && !m.core.H
 
 func (m *Manager) startCollector() {
 	c := &m.collector
-	p := &pass{Manager: m, thorough: c.leaked, verdicts: map[tree.ID]verdict{}}
-	*c = collector{running: true, flushes: c.flushed}
+	p := &pass{Manager: m, thorough: c.leaked, partial: !m.mayCollect(), verdicts: map[tree.ID]verdict{}}
+	*c = collector{running: true, flushes: c.flushed, flushed: c.flushed && p.partial, leaked: p.partial}
 	m.tasks.spawn(func(t *task) {
 		if p.t = t; p.run() {
 			m.Stats.CollectorPasses++
@@ -79,6 +85,7 @@ type pass struct {
 	*Manager
 	t        *task
 	thorough bool // it walks the trees that are in use
+	partial  bool // it began while versions were suspect
 	anyGone  bool
 	verdicts map[tree.ID]verdict
 }
@@ -135,10 +142,22 @@ func (m *Manager) listPartition(t *task, db kv.DB, partition kv.Partition, visit
 	return true
 }
 
+// mayContinue reports whether the record that the pass has just read is final.
+func (p *pass) mayContinue() bool { return p.mayCollect() || p.partial && p.Serving && !p.Failed }
+
+// mustSkip reports whether a partial pass cannot rely on a key's record. Call it before the key is read.
+func (p *pass) mustSkip(key Key) bool {
+	return p.partial && p.core.IsSuspect(kv.HashKey(key.DB, key.Name).Partition())
+}
+
 // judge stores the verdict on a tree.
 func (p *pass) judge(id tree.ID) bool {
+	if p.mustSkip(Key{DB: kv.Anchors, Name: id.Key()}) {
+		p.verdicts[id] = verdict{}
+		return true
+	}
 	anchor, k := p.do(p.t, step.Input{Cmd: command.Get, DB: kv.Anchors, Key: id.Key()})
-	if k != fault.OK || !p.mayCollect() {
+	if k != fault.OK || !p.mayContinue() {
 		return false
 	}
 	if anchor.Kind != command.Bulk {
@@ -146,7 +165,11 @@ func (p *pass) judge(id tree.ID) bool {
 		return true
 	}
 	p.verdicts[id] = verdict{}
-	if found, ok := p.findTree(id, AnchorKeys(anchor.Bytes)); found || !ok {
+	keys := AnchorKeys(anchor.Bytes)
+	if slices.ContainsFunc(keys, p.mustSkip) {
+		return true
+	}
+	if found, ok := p.findTree(id, keys); found || !ok {
 		return ok
 	}
 	erased, k := p.do(p.t, step.Input{Cmd: command.EraseAnchor, DB: kv.Anchors, Key: id.Key(), Value: anchor.Bytes})
@@ -165,7 +188,7 @@ func (p *pass) findTree(id tree.ID, keys []Key) (found, ok bool) {
 	for _, key := range keys {
 		record, k := p.do(p.t, step.Input{Cmd: command.FindTree, DB: key.DB, Key: key.Name, N: int64(id)})
 		switch {
-		case k != fault.OK || !p.mayCollect():
+		case k != fault.OK || !p.mayContinue():
 			return false, false
 		case record.Kind != command.Bulk:
 			continue

@@ -24,6 +24,8 @@ type Core interface {
 	DatabasesWithExpiringFields() []kv.DB
 	// HasSuspectVersions reports whether an unacknowledged write from before a crash may still appear.
 	HasSuspectVersions() bool
+	// IsSuspect reports the same for one partition.
+	IsSuspect(kv.Partition) bool
 	// AllReplicasUp reports whether all servers of a partition are connected.
 	AllReplicasUp(kv.Partition) bool
 }

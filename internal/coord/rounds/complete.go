@@ -2,6 +2,7 @@ package rounds
 
 import (
 	"github.com/distributedstorage/ds/internal/coord/peers"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
@@ -57,6 +58,8 @@ func (c *Rounds) fail(o *Op, k fault.Kind) {
 		k = fault.Unknown
 	case k == fault.Busy && c.Failed:
 		k = fault.NoJournal
+	case k == fault.Corrupt && o.DB == kv.Pages:
+		c.Work.Pages.OnCorruptPage()
 	}
 	o.Fault = k
 	if o.MaybeSent && !c.Failed { // the write is settled only once its hints are durable

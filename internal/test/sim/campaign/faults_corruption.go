@@ -64,7 +64,7 @@ func (si *serverInjector) damageFile(s *Step) bool {
 	err := srv.Start()
 	switch {
 	case err == nil && si.pages != nil && si.pages.lastCopyIsCorrupt(s.Server):
-		srv.Kill() // the store would never converge, and no client can delete a page
+		srv.Kill() // the store would not converge while a collection holds the page
 	case err == nil && (srv.Durable() >= confirmed || si.model.rollbackIsDetected(s.Server, srv.Durable())):
 		si.cover(stateDamagedOpened)
 		return true

@@ -41,10 +41,7 @@ func (f *segmentPool) hasSurplus(size int64) bool {
 // deleteSurplus starts deleting as many surplus segments as the pacer allows, or all of them if the disk is
 // low on space.
 func (f *segmentPool) deleteSurplus(size int64, lowOnSpace bool) {
-	f.deletion.finish(false)
 	switch {
-	case f.deletion.busy:
-		return
 	case !f.hasSurplus(size):
 		f.pacer = deletionPacer{}
 		return

@@ -63,7 +63,7 @@ func TestDeletionIsPacedUnlessSpaceIsLow(t *testing.T) {
 	expectFiles(t, pool, 1+reservedSegments+1)
 }
 
-func TestRotationDoesNotWaitForDeletion(t *testing.T) {
+func TestOnlyTheReserveWaitsForDeletion(t *testing.T) {
 	pool, rotated := newSurplusPool(t), make(chan struct{})
 	pool.fs = errorfs.Wrap(pool.fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Kind == errorfs.OpRemove {
@@ -75,12 +75,17 @@ func TestRotationDoesNotWaitForDeletion(t *testing.T) {
 		}
 		return nil
 	}))
+	pool.spare = pool.spare[:reservedSegments]
+	pool.spare[0].size = 1 // unsuitable
 	pool.replenish(surplusSize, true)
+	if pool.replenish(surplusSize, true); pool.task.busy {
+		t.Error("the reserve is refilled before its space is free")
+	}
 	if _, err := pool.takeNext(surplusSize, 0); err != nil {
 		t.Error(err)
 	}
 	close(rotated)
-	expectFiles(t, pool, 1+reservedSegments+1)
+	expectFiles(t, pool, 10)
 }
 
 // Segments that await deletion do not accumulate while the log needs new files of another size.

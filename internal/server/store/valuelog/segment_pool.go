@@ -87,6 +87,7 @@ const reservedSegments = 2
 // spare segments.
 func (f *segmentPool) replenish(size int64, lowOnSpace bool) {
 	f.task.finish(false)
+	f.deletion.finish(false)
 	if f.next != nil && len(f.spare) >= reservedSegments && hostfs.IsFull(f.failed) {
 		f.failed = nil
 	}
@@ -95,6 +96,7 @@ func (f *segmentPool) replenish(size int64, lowOnSpace bool) {
 	case f.task.busy:
 	case f.next == nil && (retry || f.findReusable(size, 0) >= 0):
 		f.prepareNext(size, 0)
+	case f.deletion.busy: // a new reserve segment may need its space
 	case len(f.spare) < reservedSegments && retry:
 		f.startCreate(size, nil, func(made *segment) { f.spare = append(f.spare, made) })
 	default:

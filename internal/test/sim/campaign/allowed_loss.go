@@ -77,7 +77,7 @@ func (la *lossAllowance) allowLoss(change func()) {
 			}
 			la.lossyPartitions[dbPartition{k.DB, k.partition()}] = true
 			la.cover(stateOnlyInJournal)
-		} else if left.Kind == kv.Live && !had[i].Exists() && !collected[i].Exists() {
+		} else if left.Kind == kv.Live && left.Newer(had[i]) && !collected[i].Exists() {
 			la.survivors[i] = kv.Head{} // only wiped volumes knew of the delete, so the older journal revives the key
 		}
 	}

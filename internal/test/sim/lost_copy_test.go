@@ -7,6 +7,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // A key's only replica acknowledges a write, and is wiped while the reply waits for the end of a router
@@ -97,4 +98,26 @@ func TestPowerLossDuringARefillIsNoRollback(t *testing.T) {
 	if s.Pass(2000); !joining.DurableHead(0, []byte("k")).Exists() {
 		t.Error("the lost page was not sent again")
 	}
+}
+
+// A full server refuses a write at once, before its earlier work is synced. If a power loss then takes that
+// work, the server is not rolled back: a stale replica would otherwise revive the keys that it has deleted.
+func TestRefusedWriteConfirmsNothing(t *testing.T) {
+	s := newHarness(t, nil)
+	server := s.Servers[s.Holders(kv.HashKey(0, []byte("k")).Partition())[0]]
+	s.OnEvent = func(ev step.Event) {
+		if ev.Kind == step.EventServerRolledBack {
+			t.Error("the server counts as rolled back")
+		}
+	}
+	server.HoldSync = true
+	_, err := server.Store().Advance(server.Store().LSN() + 1)
+	must(err)
+	server.Disk.Capacity = wire.CapacityLow
+	s.send(false, "set k v")
+	s.Settle()
+	server.Kill()
+	server.Release()
+	must(server.Start())
+	s.Pass(1000)
 }

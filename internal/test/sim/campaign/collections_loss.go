@@ -154,11 +154,13 @@ func (pt *pageTracker) LosingVolume(n placement.Server, older serverdisk.Volume)
 	}
 }
 
-// lastCopyIsCorrupt reports whether server n has a corrupt page or anchor that no other server has.
+// lastCopyIsCorrupt reports whether server n has a corrupt record of a collection that no other server has.
 func (pt *pageTracker) lastCopyIsCorrupt(n int) bool {
-	return slices.ContainsFunc(pt.order, func(r *hiddenRecord) bool {
-		return pt.damaged[r.name.Tree] && pt.w.Servers[n].IsCorrupt(r.DB, r.Name) && !pt.model.newestOnOtherServer(n, &r.Key).Exists()
-	})
+	lost := func(k Key) bool {
+		return pt.w.Servers[n].IsCorrupt(k.DB, k.Name) && !pt.model.newestOnOtherServer(n, &k).Exists()
+	}
+	return slices.ContainsFunc(pt.order, func(r *hiddenRecord) bool { return pt.damaged[r.name.Tree] && lost(r.Key) }) ||
+		slices.ContainsFunc(pt.workload.histories, func(h *collectionHistory) bool { return h.keysLost && slices.ContainsFunc(h.keys[:], lost) })
 }
 
 // LosingPower cuts the histories whose acknowledged writes may be lost. Their pages must survive.

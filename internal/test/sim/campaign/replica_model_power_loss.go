@@ -44,7 +44,7 @@ func (rm *replicaModel) powerLossIsSafe(n, kept int) bool {
 	srv := rm.w.Servers[n]
 	for i := range rm.p.Keys {
 		k := &rm.p.Keys[i]
-		if !rm.w.Holds(k.partition(), placement.Server(n)) {
+		if !rm.w.Holds(k.partition(), placement.Server(n)) && !rm.adopting { // an adoption may change the layout
 			continue
 		}
 		if rm.absenceContradicted(n, k) { // once considered rolled back, it could no longer overrule the others

@@ -19,6 +19,6 @@
 //     first rewrites the anchor. Otherwise the collector looks in the wrong key and takes the tree for garbage.
 //  5. The collector rests while a crash has left suspect versions. Otherwise version 2 names new pages and is
 //     only on a server that is down, and the collector sees version 1 and deletes them. If a corrupt page
-//     keeps its partition suspect, the collector judges the trees whose anchor and keys are in other partitions.
+//     keeps its partition suspect, the collector judges the trees whose anchor and keys lie elsewhere.
 //  6. The collector spares the pages of a checkpoint in progress, and all later ones. No record names them yet.
 package pages

@@ -132,7 +132,7 @@ func (c *Fencing) unknownFlush(table []byte) bool {
 	return false
 }
 
-// unknownLayout reports whether the layout in a server's hello has a replica move or a SWAPDB that the journal
+// unknownLayout reports whether a server's layout has a replica move or a SWAPDB that the journal
 // does not have. A layout from before an adoption does not count: the adoption gave up its server.
 func (c *Fencing) unknownLayout(layout []byte) bool {
 	l := &placement.Layout{}

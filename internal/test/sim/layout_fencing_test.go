@@ -6,13 +6,9 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// TestVolumeWithoutSwapIsFenced starts the router from a copy of its volume that lacks only a swap.
-func TestVolumeWithoutSwapIsFenced(t *testing.T) {
-	s := newHarness(t, nil)
-	s.expect("OK", s.requestIn(0, "set k zero"))
-	s.Pass(5000)
-	restore := s.Router.Snapshot()
-	s.expect("OK", swapRequest(0, 1))
+// expectFencedAndAdopt restarts the router on an older volume, checks that it does not serve, and adopts.
+func (s *harness) expectFencedAndAdopt(restore func(*Router)) {
+	s.t.Helper()
 	s.Router.Kill()
 	restore(s.Router)
 	s.restart()
@@ -20,6 +16,16 @@ func TestVolumeWithoutSwapIsFenced(t *testing.T) {
 	s.Router.Kill()
 	s.Config.Adopt = true
 	s.restart()
+}
+
+// TestVolumeWithoutSwapIsFenced starts the router from a copy of its volume that lacks only a swap.
+func TestVolumeWithoutSwapIsFenced(t *testing.T) {
+	s := newHarness(t, nil)
+	s.expect("OK", s.requestIn(0, "set k zero"))
+	s.Pass(5000)
+	restore := s.Router.Snapshot()
+	s.expect("OK", swapRequest(0, 1))
+	s.expectFencedAndAdopt(restore)
 	s.expect("zero", s.requestIn(1, "get k"))
 }
 
@@ -32,13 +38,7 @@ func TestVolumeWithoutResizeIsFenced(t *testing.T) {
 	s.Pass(5000)
 	restore := s.Router.Snapshot()
 	s.resize(resizeTo(4, 2))
-	s.Router.Kill()
-	restore(s.Router)
-	s.restart()
-	s.expect("NOTSERVING", s.requestIn(0, "get k"))
-	s.Router.Kill()
-	s.Config.Adopt = true
-	s.restart()
+	s.expectFencedAndAdopt(restore)
 	s.expect("zero", s.requestIn(0, "get k"))
 }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// A value expires at 500, a read fails, and a restart sets expiry time back to 300. The value may be gone only
-// if it had expired when the read failed.
+// A value expires at 500, a read fails, and a restart sets expiry time back to 300. The value may be gone
+// only if it had expired when the read failed.
 func TestFailedReadRemovesOnlyExpiredValue(t *testing.T) {
 	for expiredBy, valid := range map[int64]bool{0: false, 499: false, 500: true} {
 		get := step.Input{Cmd: command.Get}

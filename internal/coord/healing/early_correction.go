@@ -227,7 +227,7 @@ func (c *EarlyCorrection) OnResponse(t *peers.Call, s *peers.Server, f *wire.Fra
 	if p == nil {
 		return
 	}
-	if f.Code != wire.Failed && f.Code != wire.NoSpace {
+	if !wire.WriteFailed(f.Code) {
 		if f.Code == wire.Applied {
 			f.Head = p.Head // a response that covers several writes has the head of the first
 		}

@@ -16,9 +16,9 @@
 //  3. Pages are deleted only after the record that replaces them is settled and synced, whatever the
 //     durability setting. Otherwise a power loss keeps the deletions and loses the record.
 //  4. A tree's anchor is settled before its first page, and a transaction that moves a tree to another key
-//     first rewrites the anchor. Otherwise the collector looks in the wrong key and takes the tree for garbage.
+//     first rewrites the anchor. Otherwise the collector looks in the wrong key and deletes the tree.
 //  5. The collector rests while a crash has left suspect versions. Otherwise version 2 names new pages and is
 //     only on a server that is down, and the collector sees version 1 and deletes them. If a corrupt page
 //     keeps its partition suspect, the collector judges the trees whose anchor and keys lie elsewhere.
-//  6. The collector spares the pages of a checkpoint in progress, and all later ones. No record names them yet.
+//  6. The collector spares the pages of a running checkpoint, and all later ones. No record names them yet.
 package pages

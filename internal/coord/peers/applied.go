@@ -15,7 +15,7 @@ type unsyncedFill struct {
 // and a power loss that takes the page must not discredit the server's other replicas.
 func (s *Server) RecordSequence(f *wire.Frame) {
 	switch {
-	case f.Type == wire.ApplyReply && (f.Code == wire.NoSpace || f.Code == wire.Failed): // sent before any sync
+	case f.Type == wire.ApplyReply && wire.WriteFailed(f.Code): // sent before any sync
 	case f.Type == wire.FillReply && f.NoSync:
 		s.unsyncedFills = append(s.unsyncedFills, unsyncedFill{f.RequestID, f.Sequence})
 	case f.Type == wire.ApplyReply, f.Type == wire.FillReply, f.Type == wire.ProbeReply:

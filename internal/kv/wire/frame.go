@@ -191,6 +191,9 @@ const (
 	NoSpace Outcome = 6 // the server is out of memory or disk space
 )
 
+// WriteFailed reports whether the server could not perform the write. It then responds without a sync.
+func WriteFailed(o Outcome) bool { return o == Failed || o == NoSpace }
+
 // Refusal is the Code of a Refuse.
 type Refusal = uint8
 

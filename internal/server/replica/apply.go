@@ -75,7 +75,7 @@ func (s *Session) applyPending(out *Responses) error {
 		wait := lsn
 		// A refused write does not wait for a sync. Otherwise the response to a later read could overtake
 		// it.
-		if refused(o.Code) {
+		if wire.WriteFailed(o.Code) {
 			wait = 0
 		}
 		s.addResponse(out, wait)
@@ -122,7 +122,7 @@ func (s *Session) handleFill(f *wire.Frame, out *Responses) error {
 			switch o := s.outcomes[i].Code; {
 			case o == wire.Applied:
 				written += s.writes[i].Head.Length
-			case refused(o):
+			case wire.WriteFailed(o):
 				code = wire.FillPart
 			}
 		}
@@ -154,9 +154,6 @@ func (s *Session) resetWrites() {
 	clear(s.writes) // their slices point into the connection's buffer
 	s.writes, s.requests = s.writes[:0], s.requests[:0]
 }
-
-// refused reports whether the store could not perform the write.
-func refused(o wire.Outcome) bool { return o == wire.Failed || o == wire.NoSpace }
 
 // rewriteCorrupt reads back each record that the store reported as already present, and rewrites it if it
 // is corrupt. Otherwise this server would acknowledge a record that it cannot read, and the other holders

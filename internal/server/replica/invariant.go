@@ -20,7 +20,7 @@ func panicInvariant(invariant int, format string, args ...any) {
 
 // assertOutcome checks invariant 6.
 func assertOutcome(w *Write, o *Outcome) {
-	ok := refused(o.Code) || !o.Head.Version.Less(o.Prev.Version)
+	ok := wire.WriteFailed(o.Code) || !o.Head.Version.Less(o.Prev.Version)
 	switch o.Code {
 	case wire.Applied:
 		ok = ok && o.Head == w.Head && !w.Head.Version.Less(o.Prev.Version)

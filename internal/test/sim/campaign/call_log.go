@@ -98,7 +98,7 @@ func (cl *callLog) orphanAll() {
 func (cl *callLog) orphanCall(c *oracle.Call) {
 	cl.markUnknown(c)
 	c.Lost = cl.clock
-	cl.out.Replies["lost with the router"]++
+	cl.out.Replies["unanswered because the router stopped"]++
 }
 
 // swapRouters exchanges the pending calls of the two routers.

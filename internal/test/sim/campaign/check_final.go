@@ -100,7 +100,7 @@ func (fc *finalChecker) checkReplicasEqual(k *Key) {
 			first, value, have = h, v, true
 		}
 		if h != first || !bytes.Equal(v, value) {
-			fc.failf("CONV", string(k.Name), "of %s server %d holds %s (status %d), the home server %s", k.Name, n, fc.w.Head(h), status, fc.w.Head(first))
+			fc.failf("CONV", string(k.Name), "replicas of %s differ: server %d holds %s (status %d), the first replica holds %s", k.Name, n, fc.w.Head(h), status, fc.w.Head(first))
 		}
 	}
 }

@@ -11,25 +11,25 @@ type faultClass string
 
 // The classes of faults that the store must survive and that can be simulated.
 const (
-	rowKill          faultClass = "kill -9 of one server in the middle of a write, restart; each in turn; all at once"
-	rowBuffer        faultClass = "all servers of a key down while writing (buffer), back in any order"
-	rowRouter        faultClass = "router kill -9 with a non-empty table and buffer; router and servers together; everything down and up"
-	rowPower         faultClass = "power loss: everything not synced is gone, at every sync"
-	rowWiped         faultClass = "wiped volume, same number; volume of another number; old volume restored from a backup"
-	rowPause         faultClass = "pause for less and for much more than every timeout, then resume"
-	rowPartition     faultClass = "partition between router and server, one-way loss, flapping link, links clogged one by one and restored in random order"
-	rowSlow          faultClass = "slow server: latency, bandwidth of a few KB/s, half-open, reset in the middle of a reply"
+	rowKill          faultClass = "server crash (kill -9) during a write, and restart: one server, each in turn, or all at once"
+	rowBuffer        faultClass = "all replicas of a key down during writes, which are buffered; they return in any order"
+	rowRouter        faultClass = "router crash (kill -9) with hints and buffered writes, alone or with all servers"
+	rowPower         faultClass = "power loss at any sync: all unsynced data is lost"
+	rowWiped         faultClass = "server volume wiped, swapped with another server's, or restored from a stale backup"
+	rowPause         faultClass = "process pause, shorter or much longer than every timeout"
+	rowPartition     faultClass = "network partition between router and server: two-way, one-way or flapping; links stall and recover in random order"
+	rowSlow          faultClass = "slow server: high latency, bandwidth of a few KB/s, half-open connection, connection reset during a response"
 	rowFrames        faultClass = "frames lost, duplicated, reordered, delayed by minutes, corrupted"
-	rowDisk          faultClass = "disk full then freed; sync error (never retried as if durable); 10 s stall; read error"
-	rowTorn          faultClass = "torn last record; flipped bits on one replica, and in different places on every replica; truncated or missing files"
-	rowClocks        faultClass = "clock jumps forward, backward, strobes; hours or years ahead; restart behind the last version issued"
-	rowDelete        faultClass = "flush while replicas are down; expiry racing every fault above"
-	rowJournal       faultClass = "the router's journal lost, or an older copy of it restored"
-	rowSplitBrain    faultClass = "a paused router resumes beside its replacement"
-	rowMembers       faultClass = "of three routers, the leader is killed, frozen, cut off from the others, in one direction, or from servers; another one leads beside it"
-	rowMemberHealth  faultClass = "of three routers, any are paused; one has a hung, slow or full disk, a slow or one-way link, or a stuck core"
-	rowMemberVolumes faultClass = "of three routers, one is wiped or restored from an older copy; two volumes are not mounted"
-	rowClients       faultClass = "clients: vanish in the middle of a command, deep pipelines"
+	rowDisk          faultClass = "disk temporarily full; sync error (never retried as if durable); 10 s stall; read error"
+	rowTorn          faultClass = "torn write; bit flips on one replica, or in different keys on every server; truncated or missing files"
+	rowClocks        faultClass = "clock jumps forward, backward or back and forth, by up to years; restart with the clock behind the last version issued"
+	rowDelete        faultClass = "deletes, flushes and expiry concurrent with the faults above"
+	rowJournal       faultClass = "the router's journal lost, or restored from a stale backup"
+	rowSplitBrain    faultClass = "split brain: a paused router resumes after it was replaced"
+	rowMembers       faultClass = "three routers: the leader crashes, is paused, or is partitioned from its peers or from servers; failover and split brain"
+	rowMemberHealth  faultClass = "three routers: any are paused; one has a hung, slow or full disk, a slow or one-way link, or a blocked core"
+	rowMemberVolumes faultClass = "three routers: one volume is wiped or restored from a stale backup; two volumes are not mounted"
+	rowClients       faultClass = "clients: disconnects with requests pending, deep pipelines, transactions, blocking reads"
 )
 
 var faultClasses = []faultClass{
@@ -46,8 +46,8 @@ const (
 	targetLink        = "link"
 	targetClock       = "clock"
 	targetClient      = "client"
-	targetScenario    = "story"
-	targetCollections = "story on collections"
+	targetScenario    = "scenario"
+	targetCollections = "collection scenario"
 )
 
 // faultTables lists every kind of fault.

@@ -54,12 +54,12 @@ func (mi *raftInjector) checkGroupLiveness() {
 	mi.timed.endAll()
 	mi.probeReads = suspect.IsFull()
 	if suspect.LeadsWithBadDisk() {
-		mi.probeWhile(serveMillis, stateHandedOver, "a leader with a hung or slow disk has not handed over", suspect.LeadsWithBadDisk)
+		mi.probeWhile(serveMillis, stateHandedOver, "a leader with a hung or slow disk has not transferred leadership", suspect.LeadsWithBadDisk)
 	}
 	mi.firstProbe, mi.probeServed = mi.tag+1, false
 	mi.checkServed(suspect)
 	if suspect.MissesIsolation() {
-		mi.probeWhile(serveMillis, stateIsolated, "an isolated member keeps its clients", suspect.MissesIsolation)
+		mi.probeWhile(serveMillis, stateIsolated, "an isolated member has not detected its isolation", suspect.MissesIsolation)
 	}
 	if suspect.LimitsGroup() {
 		mi.probeWhile(serveMillis, stateFollowerFull, "the leader ignores a full disk", suspect.IsOverrun)
@@ -102,7 +102,7 @@ func (mi *raftInjector) pagesWritten() (n int64) {
 // checkFill checks that a wiped member becomes a voter. A resize may write to the log faster than a slow link
 // can carry it, and the time limit starts after that.
 func (mi *raftInjector) checkFill(suspect sim.Suspect) {
-	const problem = "a wiped member is not filled under writes"
+	const problem = "a wiped member has not become a voter under writes"
 	saturates, began := suspect.LogLoad(), mi.now()
 	busyAt := began
 	resizes := func(rt *sim.Router) bool { return rt.Moves() }

@@ -178,7 +178,7 @@ func (si *serverInjector) startOnWrongVolume(s *Step) bool {
 	own := srv.Swap(volume)
 	err := srv.Start()
 	if err == nil || !strings.Contains(err.Error(), "volume belongs to server") {
-		si.failf("ASSERTED", "", "server %d started on the volume of another: %v", s.Server, err)
+		si.failf("ASSERTED", "", "server %d started on another server's volume: %v", s.Server, err)
 	}
 	si.cover(stateWrongVolume)
 	srv.Kill()

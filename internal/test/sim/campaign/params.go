@@ -40,7 +40,7 @@ const (
 	expiring                 // values with a TTL
 )
 
-func (c keyClass) String() string { return [...]string{"register", "counter", "fleeting"}[c] }
+func (c keyClass) String() string { return [...]string{"register", "counter", "expiring"}[c] }
 
 // Key is one of the keys that a run uses.
 type Key struct {
@@ -115,7 +115,7 @@ func (p *Params) String() string {
 	s := fmt.Sprintf("seed %d: %d servers, %d replicas, %d clients, %d databases, values of %v bytes, %d steps, weights %v, engine=%s journal=%s\n",
 		p.Seed, p.Servers, p.Duplication+1, p.Clients, p.Databases, p.ValueBytes, p.Steps, p.Weights, p.Engine, p.Journal)
 	s += fmt.Sprintf("deadline %d ms, heartbeat %d ms, down after %d ms, journal budget %d table %d buffer %d, lane %d operations %d bytes, "+
-		"%d operations, largest value %d, %d bytes of capacity for large values, sweep every %d ms, repair window %d, slow after %d misses until %d ms clean, pages from %d hints on, hot values of %d bytes\n",
+		"%d operations, largest value %d, %d bytes of capacity for large values, sweep every %d ms, repair window %d, slow after %d misses until %d ms clean, bulk replay from %d hints, hot values of %d bytes\n",
 		c.DeadlineMillis, c.HeartbeatMillis, c.AwayMillis, c.JournalBudget, c.TableBudget, c.BufferCap, c.LaneOperations,
 		c.LaneBytes, c.MaxOperations, c.MaxValue, c.LargeBytes, c.SweepMillis, c.RepairWindow, c.SlowMisses, c.SlowCleanMillis, c.BulkReplayMinHints, c.HotBytes)
 	s += fmt.Sprintf("durability %d, syncs every %d ms, rotated at each start: %v; reads query one replica: %v; the router's volume has faults: %v, always adopts: %v; the store is full: %v\n",

@@ -74,7 +74,7 @@ func (r *run) bootRaftGroup() {
 	r.startServers()
 	for waited := int64(0); !r.group.InSync(); waited += 100 {
 		if r.w.Pass(100); waited > convergeMillis {
-			r.failf("LIVE", "", "the group is not founded: %s", r.group)
+			r.failf("LIVE", "", "the raft group did not bootstrap: %s", r.group)
 			return
 		}
 	}

@@ -39,7 +39,7 @@ func Report(f FailedSeed) string {
 	all := strings.Split(out.Trace, "\n")
 	lines := tailForKey(all, out.Failure.Key, tailLines)
 	return fmt.Sprintf("seed %d: %v\n%v\n%d of %d steps, %d of %d clients, %d of %d keys are left after shrinking:\n%s\nend of the trace:\n%s\n"+
-		"again, with everything that happened: %s",
+		"to replay with the full trace: %s",
 		f.Seed, out.Failure, p.Params, left, len(skip), p.Clients-bits.OnesCount64(p.Excluded.Clients), p.Clients,
 		len(p.Keys)-bits.OnesCount64(p.Excluded.Keys), len(p.Keys), summarizeSteps(all), strings.Join(lines, "\n"), replayCommand(p, skip))
 }
@@ -91,6 +91,6 @@ func PrintTotals(w io.Writer, t *Totals) {
 	for _, k := range slices.Sorted(maps.Keys(t.Replies)) {
 		fmt.Fprintf(w, "%10d  calls: %s\n", t.Replies[k], k)
 	}
-	fmt.Fprintf(w, "%10d  runs with three routers, in %d of which two cores had requests at once\n", t.RaftRuns, t.TwoCoreRuns)
+	fmt.Fprintf(w, "%10d  runs with three routers, in %d of which two received requests as leader at once\n", t.RaftRuns, t.TwoCoreRuns)
 	fmt.Fprintf(w, "%10d  runs in which fewer than %d calls were answered\n", t.Vacuous, minAnsweredCalls)
 }

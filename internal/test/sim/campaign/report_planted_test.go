@@ -21,7 +21,7 @@ func TestReport(t *testing.T) {
 		text := Report(failed[0])
 		for _, part := range []string{
 			"seed ", failed[0].Failure.Promise, "deadline ", "durability ", "steps, ", " clients, ", " keys are left", "left after shrinking:\n  ",
-			"again, with everything that happened: go run ./internal/test/sim/run -seed ", " -steps ",
+			"to replay with the full trace: go run ./internal/test/sim/run -seed ", " -steps ",
 		} {
 			if !strings.Contains(text, part) {
 				t.Errorf("%s: the report lacks %q:\n%s", bug, part, text)

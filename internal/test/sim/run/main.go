@@ -150,7 +150,7 @@ func runCampaign() int {
 		return 1
 	}
 	if *seeds >= coverageSeeds && t.TwoCoreRuns*10 < t.RaftRuns {
-		fmt.Println("\ntoo few runs with three routers had requests at two cores at once")
+		fmt.Println("\ntoo few runs with three routers had two that received requests as leader at once")
 		return 1
 	}
 	if len(t.Failures) > 0 || t.Vacuous*10 > t.Seeds {

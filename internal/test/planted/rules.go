@@ -1,122 +1,129 @@
 package planted
 
-// Rule is a design rule that planted bugs violate. Section is its group: §2 versions and time, §3 the
-// meaning of OK, §4 the journal, §5 reads, §6 sessions and volumes, §7 repair, §8 three routers,
-// §9 collections.
+// Rule is a design rule that planted bugs violate. Section is its topic.
+//
+// The texts use the terms of ARCHITECTURE.md, and these:
+//   - suspect version: one that was in flight when a router crashed, so replicas may differ without a hint
+//   - collapse: to replace a partition's hints with dirty flags
+//   - resync batch: records that the router copies to a replica in one frame
+//   - adopt: to take over existing servers with a new journal
+//   - root swap: the write that points a collection's record to the pages of a checkpoint
+//   - page miss: an access to a page that is not in memory, after which the command runs again
 type Rule struct{ Section, Text string }
 
 var (
-	ruleNewer          = Rule{"§2", "a record is applied only if it is newer"}
-	ruleSeen           = Rule{"§2", "a new version is above every version seen"}
-	ruleOneClock       = Rule{"§2", "records expire by one clock, which neither steps back nor leaps while the router runs"}
-	ruleExpiryDurable  = Rule{"§2", "a key reported as expired stays expired"}
-	ruleOrder          = Rule{"§2", "equal versions have the same winner everywhere; a checksum covers kind, expiry and value"}
-	ruleDelete         = Rule{"§2", "a delete is a write, unless every replica reported the key as absent"}
-	ruleVolume         = Rule{"§2", "a volume of another number or geometry is refused"}
-	ruleConfirmed      = Rule{"§3", "a replica counts as written only after its own synced confirmation"}
-	ruleHinted         = Rule{"§3", "a replica that has not confirmed is covered by a durable hint or dirty flag"}
-	ruleEarlyReply     = Rule{"§3", "a reply precedes those of healthy replicas only if the journal is on as many disks"}
-	ruleDeadline       = Rule{"§3", "a replica that misses the deadline gets a hint, and is no longer awaited"}
-	ruleReserve        = Rule{"§3", "journal space is reserved before anything is sent, and released afterwards"}
-	ruleHeld           = Rule{"§3", "an operation releases its resources and quotas when it ends"}
-	ruleNothing        = Rule{"§3", "an error that says nothing was done is true"}
-	ruleRefusals       = Rule{"§3", "a request is not refused if its servers are healthy and there is capacity"}
-	ruleBuffered       = Rule{"§3", "a write that no server accepted is on the router's disk with its record"}
-	ruleJournalBudget  = Rule{"§4", "past its budget the journal shrinks entries, then collapses them; nothing is dropped silently"}
-	ruleCap            = Rule{"§4", "the buffer refuses new writes when it is full"}
-	ruleShrunk         = Rule{"§4", "a shrunk entry keeps kind and expiry"}
-	ruleDirty          = Rule{"§4", "a durable dirty flag replaces collapsed hints"}
-	ruleGeneration     = Rule{"§4", "a dirty flag is cleared only by a sweep that started after it was set"}
-	ruleEquality       = Rule{"§4", "a dirty flag is cleared by equality with a clean replica, or of all replicas"}
-	ruleMisses         = Rule{"§4", "a write that a dirty replica misses gets its own hint"}
-	ruleJournalAlone   = Rule{"§4", "equal replicas prove nothing about records that only the journal has"}
-	ruleHintRemoval    = Rule{"§4", "a hint is removed only on a synced confirmation of its version or a newer one, whose loss by a restore would be detected"}
-	ruleHintKept       = Rule{"§4", "a replica keeps the hint for a missed write until it has that write"}
-	ruleNewest         = Rule{"§4", "an entry is the newest version that was acknowledged; no older one outlives it"}
-	ruleSettled        = Rule{"§4", "everything at or below settled-through is settled or noted"}
-	ruleSuspect        = Rule{"§4", "versions left by a crash are suspect until all replicas are verified equal"}
-	ruleFailed         = Rule{"§4", "after a failed sync the journal accepts no writes"}
-	ruleSteps          = Rule{"§4", "a step reaches the journal's disk atomically, and before it is reported"}
-	ruleLost           = Rule{"§4", "a hint that cannot be replayed blocks neither reads nor other hints"}
-	ruleAuthoritative  = Rule{"§5", "a replica is authoritative only if it has no hint for the key and its partition is not dirty"}
-	ruleBasis          = Rule{"§5", "a reply needs an authoritative replica, all replicas, or the journal's record"}
-	ruleLatest         = Rule{"§5", "the newest response wins, and stale replicas are repaired"}
-	ruleUncovered      = Rule{"§5", "a record that not every replica holds is settled before it is returned"}
-	ruleSynced         = Rule{"§5", "a server returns a record only once it is synced"}
-	ruleCorrupt        = Rule{"§5", "a corrupt record is neither absent nor confirmed, and its version still counts"}
-	ruleKeyLock        = Rule{"§5", "a read-modify-write has exclusive access to its key"}
-	ruleLockOrder      = Rule{"§5", "a transaction waits only for older ones"}
-	rulePipeline       = Rule{"§5", "the requests of a pipeline take effect in order"}
-	ruleReadStart      = Rule{"§5", "a read is evaluated against the hints that existed when it began"}
-	ruleHot            = Rule{"§5", "a cached value is served only until its key changes"}
-	ruleWiped          = Rule{"§6", "a wiped volume needs a full resync, and its earlier confirmations are void"}
-	ruleRolledBack     = Rule{"§6", "a rolled back volume needs a full resync"}
-	ruleIdentity       = Rule{"§6", "store ids and apply sequences are durable before a session counts"}
-	ruleFrames         = Rule{"§6", "a damaged frame, a gap or a repeat closes the link"}
-	ruleSilence        = Rule{"§6", "a silent server is declared down"}
-	ruleSession        = Rule{"§6", "a response counts only for its own request"}
-	rulePause          = Rule{"§6", "the router does not blame servers for its own pause"}
-	ruleCorrection     = Rule{"§7", "early correction continues until no hints are left"}
-	ruleBothWays       = Rule{"§7", "a difference is repaired both ways"}
-	ruleDigests        = Rule{"§7", "digests cover tombstones too"}
-	ruleProved         = Rule{"§7", "the last-verified time is the start of a sweep of all replicas"}
-	ruleFlush          = Rule{"§7", "a flush reaches every replica and every hint, and no server before it is durable"}
-	ruleKeptDigests    = Rule{"§7", "a volume's stored digest of a partition matches its records"}
-	ruleEpochs         = Rule{"§6", "a router that was replaced is refused, one that takes over is not"}
-	ruleFenced         = Rule{"§6", "a router that no server may trust acknowledges nothing"}
-	ruleAdopted        = Rule{"§6", "an adoption recovers the servers' state, and trusts no replica"}
-	ruleRelaxed        = Rule{"§3", "with relaxed durability, unsynced data clears no hint, dirty flag or suspect version"}
-	ruleTombstoneGC    = Rule{"§7", "a tombstone is collected once it is settled, by all connected replicas"}
-	ruleAbsence        = Rule{"§7", "a settled record that an authoritative replica lacks was deleted; one such replica always remains"}
-	ruleJoin           = Rule{"§7", "a joining replica becomes authoritative once it is found equal"}
-	ruleLeave          = Rule{"§7", "a replica leaves only when all remaining ones are fully authoritative"}
-	ruleVerified       = Rule{"§7", "the remaining replicas are intact on disk before another one is dropped"}
-	ruleScrub          = Rule{"§7", "a scrub repairs every corrupt value that has an intact copy"}
-	ruleLeft           = Rule{"§7", "a server's data for a replica that has left is ignored, even if a restart brings the replica back"}
-	ruleStableReplicas = Rule{"§7", "an operation uses the same replicas from start to end"}
+	ruleNewer          = Rule{"versions and time", "a server applies a record only if it is newer than its own"}
+	ruleSeen           = Rule{"versions and time", "a new version is higher than every version seen"}
+	ruleOneClock       = Rule{"versions and time", "records expire by one clock, which never jumps while the router runs"}
+	ruleExpiryDurable  = Rule{"versions and time", "a key reported as expired stays expired"}
+	ruleOrder          = Rule{"versions and time", "equal versions have the same winner everywhere; a checksum covers kind, expiry and value"}
+	ruleDelete         = Rule{"versions and time", "a delete is a write, unless every replica reported the key as absent"}
+	ruleVolume         = Rule{"versions and time", "a server refuses a volume with another server number or geometry"}
+	ruleConfirmed      = Rule{"writes", "a replica counts as written only after it acknowledges its own fsync"}
+	ruleHinted         = Rule{"writes", "a replica that has not acknowledged a write has a durable hint or dirty flag"}
+	ruleEarlyReply     = Rule{"writes", "the router replies before healthy replicas acknowledge only if the journal is on as many disks as there are replicas"}
+	ruleDeadline       = Rule{"writes", "a replica that times out gets a hint, and the write stops waiting for it"}
+	ruleReserve        = Rule{"writes", "a write reserves journal space before it is sent, and releases it afterwards"}
+	ruleHeld           = Rule{"writes", "an operation releases its resources and quotas when it ends"}
+	ruleNothing        = Rule{"writes", "an operation that is reported as not applied has no effect"}
+	ruleRefusals       = Rule{"writes", "the router accepts a request if its servers are healthy and there is capacity"}
+	ruleBuffered       = Rule{"writes", "the journal stores the whole record of a write that no server accepted"}
+	ruleJournalBudget  = Rule{"journal", "over budget, the journal drops values, then collapses hints into dirty flags; it drops no hint silently"}
+	ruleCap            = Rule{"journal", "the buffer refuses new writes when it is full"}
+	ruleShrunk         = Rule{"journal", "a hint without its value keeps the record's kind and expiry"}
+	ruleDirty          = Rule{"journal", "a durable dirty flag replaces collapsed hints"}
+	ruleGeneration     = Rule{"journal", "a dirty flag is cleared only by a sweep that started after it was set"}
+	ruleEquality       = Rule{"journal", "a dirty flag is cleared only if its replica equals a clean one, or all replicas are equal"}
+	ruleMisses         = Rule{"journal", "a write that a dirty replica misses gets its own hint"}
+	ruleJournalAlone   = Rule{"journal", "equal replicas prove nothing about records that only the journal has"}
+	ruleHintRemoval    = Rule{"journal", "a hint is removed only on a synced acknowledgement of its version or a newer one, and a later rollback is detectable"}
+	ruleHintKept       = Rule{"journal", "the hint for a missed write stays until the replica has that write"}
+	ruleNewest         = Rule{"journal", "a key's hint is for its newest acknowledged version; no older hint outlives it"}
+	ruleSettled        = Rule{"journal", "every version at or below the settled watermark is settled"}
+	ruleSuspect        = Rule{"journal", "versions in flight at a crash are suspect until all replicas are verified equal"}
+	ruleFailed         = Rule{"journal", "after a failed fsync the journal accepts no writes"}
+	ruleSteps          = Rule{"journal", "the journal writes a step of the core atomically, and syncs it before reporting it"}
+	ruleLost           = Rule{"journal", "a hint that cannot be replayed blocks neither reads nor other hints"}
+	ruleAuthoritative  = Rule{"reads", "a replica is authoritative only if it has no hint for the key and its partition is not dirty"}
+	ruleBasis          = Rule{"reads", "a reply needs an authoritative replica, all replicas, or the journal's record"}
+	ruleLatest         = Rule{"reads", "the newest response wins, and stale replicas are repaired"}
+	ruleUncovered      = Rule{"reads", "a record that not every replica holds is settled before it is returned"}
+	ruleSynced         = Rule{"reads", "a server returns a record only once it is synced"}
+	ruleCorrupt        = Rule{"reads", "a corrupt record is neither treated as absent nor acknowledged, and its version still counts"}
+	ruleKeyLock        = Rule{"reads", "a read-modify-write has exclusive access to its key"}
+	ruleLockOrder      = Rule{"reads", "a transaction waits only for older ones"}
+	rulePipeline       = Rule{"reads", "the requests of a pipeline take effect in order"}
+	ruleReadStart      = Rule{"reads", "a read is evaluated against the hints that existed when it began"}
+	ruleHot            = Rule{"reads", "a cached value is served only until its key changes"}
+	ruleWiped          = Rule{"sessions", "a wiped volume needs a full resync, and its earlier acknowledgements are void"}
+	ruleRolledBack     = Rule{"sessions", "a rolled-back volume needs a full resync"}
+	ruleIdentity       = Rule{"sessions", "a server's store ID and apply sequence are durable before its session is used"}
+	ruleFrames         = Rule{"sessions", "a corrupt, missing or repeated frame closes the link"}
+	ruleSilence        = Rule{"sessions", "the router declares an unresponsive server down"}
+	ruleSession        = Rule{"sessions", "a response counts only for its own request"}
+	rulePause          = Rule{"sessions", "the router does not blame servers for its own pause"}
+	ruleCorrection     = Rule{"repair", "hint replay continues until no hints are left"}
+	ruleBothWays       = Rule{"repair", "the sweep repairs whichever replica is stale"}
+	ruleDigests        = Rule{"repair", "digests cover tombstones too"}
+	ruleProved         = Rule{"repair", "the last-verified time is the start of a sweep of all replicas"}
+	ruleFlush          = Rule{"repair", "a flush reaches every replica and every hint, and no server before it is durable"}
+	ruleKeptDigests    = Rule{"repair", "a volume's stored digest of a partition matches its records"}
+	ruleEpochs         = Rule{"sessions", "servers refuse a router that was replaced, and accept its replacement"}
+	ruleFenced         = Rule{"sessions", "a router that may have been replaced acknowledges nothing"}
+	ruleAdopted        = Rule{"sessions", "a router that adopts servers recovers their state, and flags every replica as dirty"}
+	ruleRelaxed        = Rule{"writes", "with relaxed durability, unsynced data clears no hint, dirty flag or suspect version"}
+	ruleTombstoneGC    = Rule{"repair", "a tombstone is collected only once it is settled, and on all connected replicas"}
+	ruleAbsence        = Rule{"repair", "a settled record that an authoritative replica lacks was deleted; one such replica always remains"}
+	ruleJoin           = Rule{"repair", "a joining replica becomes authoritative once it is found equal"}
+	ruleLeave          = Rule{"repair", "a replica leaves only when all remaining ones are fully authoritative"}
+	ruleVerified       = Rule{"repair", "the remaining replicas are intact on disk before another one is dropped"}
+	ruleScrub          = Rule{"repair", "the scrub repairs every corrupt value that has an intact replica"}
+	ruleLeft           = Rule{"repair", "a server's data for a replica that has left is ignored, even if a restart brings the replica back"}
+	ruleStableReplicas = Rule{"repair", "an operation uses the same replicas from start to end"}
 
-	ruleVote       = Rule{"§8", "a vote is on disk before it is sent"}
-	ruleMember     = Rule{"§8", "a member is identified by its volume, and an older copy of it is refused"}
-	ruleFounded    = Rule{"§8", "a group is founded once, by all three"}
-	ruleLead       = Rule{"§8", "a deposed leader drops its core and all connections at once"}
-	ruleRows       = Rule{"§8", "a new core is built from the rows only after the leader's own first entry is applied"}
-	ruleTerms      = Rule{"§8", "each takeover has its own epoch, which two members have on disk"}
-	ruleTime       = Rule{"§8", "expiry time continues from the log"}
-	ruleCommitted  = Rule{"§8", "a write counts as synced only when two members have it on disk"}
-	ruleReadIndex  = Rule{"§8", "a reply is sent only after a ReadIndex round that started after its command arrived"}
-	ruleQueue      = Rule{"§8", "nothing overtakes a reply that waits for its ReadIndex round"}
-	ruleServe      = Rule{"§8", "a leader serves or steps down"}
-	ruleIsolated   = Rule{"§8", "an isolated router disconnects its clients"}
-	ruleFill       = Rule{"§8", "the leader retains the log that follows a snapshot in transit"}
-	ruleSmallest   = Rule{"§8", "the leader respects the smallest disk of the group"}
-	ruleAtomicStep = Rule{"§8", "a step of the core is applied atomically"}
+	ruleVote       = Rule{"three routers", "a vote is on disk before it is sent"}
+	ruleMember     = Rule{"three routers", "a raft member is identified by its volume, and an older backup of that volume is refused"}
+	ruleFounded    = Rule{"three routers", "a raft group is bootstrapped once, by all three routers"}
+	ruleLead       = Rule{"three routers", "a deposed leader drops its core and all connections at once"}
+	ruleRows       = Rule{"three routers", "a new leader starts its core only after it has applied the first entry of its term"}
+	ruleTerms      = Rule{"three routers", "each failover has its own epoch, which two members have on disk"}
+	ruleTime       = Rule{"three routers", "a new leader's expiry clock continues from the log"}
+	ruleCommitted  = Rule{"three routers", "a write counts as synced only when two members have it on disk"}
+	ruleReadIndex  = Rule{"three routers", "a reply is sent only after a ReadIndex round that started after its command arrived"}
+	ruleQueue      = Rule{"three routers", "nothing overtakes a reply that waits for its ReadIndex round"}
+	ruleServe      = Rule{"three routers", "a leader serves or steps down"}
+	ruleIsolated   = Rule{"three routers", "an isolated router disconnects its clients"}
+	ruleFill       = Rule{"three routers", "the leader retains the log that follows a snapshot in transit"}
+	ruleSmallest   = Rule{"three routers", "the member with the least free disk space limits the journal"}
+	ruleAtomicStep = Rule{"three routers", "a step of the core is applied atomically"}
 
 	rulePageID         = Rule{Collections, "no page ID is used twice"}
-	rulePagesSettled   = Rule{Collections, "a record names only settled pages"}
+	rulePagesSettled   = Rule{Collections, "a record references only settled pages"}
 	ruleSwapSettled    = Rule{Collections, "pages are deleted only after the record that replaces them is settled and synced"}
-	ruleVoidRun        = Rule{Collections, "a run that lacked a page has no effect"}
-	ruleReruns         = Rule{Collections, "a round holds the pages that it has read, and its reruns end"}
+	ruleVoidRun        = Rule{Collections, "a run with a page miss has no effect"}
+	ruleReruns         = Rule{Collections, "a round retains the pages that it has read, and its reruns are bounded"}
 	ruleTreeCache      = Rule{Collections, "a cached tree is compared with its record before each use"}
 	ruleAnchorFirst    = Rule{Collections, "the anchor is settled before the first page"}
 	ruleAnchorMoves    = Rule{Collections, "an anchor lists every key that may hold its tree, and is deleted only if unchanged"}
-	ruleCollectorRests = Rule{Collections, "the collector rests while a crash has left suspect versions"}
-	ruleYoungPages     = Rule{Collections, "the collector spares the pages of a checkpoint in progress, and all later ones"}
-	ruleSwapSilent     = Rule{Collections, "a swap is no write for WATCH"}
-	rulePagesPass      = Rule{Collections, "requests for pages pass a partition that is held for a move"}
-	ruleLongRun        = Rule{Collections, "a long run is repeated after a flush, or a write to a watched key"}
-	rulePins           = Rule{Collections, "a snapshot's pages stay until it is dropped"}
+	ruleRenameInOrder  = Rule{Collections, "a command that moves a tree keeps its place in its client's pipeline"}
+	ruleCollectorRests = Rule{Collections, "the page collector pauses while a crash has left suspect versions"}
+	ruleYoungPages     = Rule{Collections, "the page collector spares the pages of a checkpoint in progress, and all later ones"}
+	ruleSwapSilent     = Rule{Collections, "a root swap does not count as a write for WATCH"}
+	rulePagesPass      = Rule{Collections, "page requests proceed while a partition is blocked for a move"}
+	ruleLongRun        = Rule{Collections, "a long-running transaction reruns after a flush, or a write to a watched key"}
+	rulePins           = Rule{Collections, "a snapshot's pages stay until the snapshot is released"}
 	ruleEvictedFree    = Rule{Collections, "eviction counts an evicted tree as free at once"}
-	ruleVolumeMarked   = Rule{Collections, "a volume is marked before its first collection"}
-	ruleJoinOnce       = Rule{Collections, "a transaction that lacks pages does not try again to join a batch"}
-	ruleDrain          = Rule{Collections, "a nearly full server takes pops, checkpoints and swaps"}
+	ruleVolumeMarked   = Rule{Collections, "a server raises its volume's format version before it stores the first collection"}
+	ruleJoinOnce       = Rule{Collections, "a transaction with page misses does not try again to join a batch"}
+	ruleDrain          = Rule{Collections, "a nearly full server accepts pops, checkpoints and root swaps"}
 	ruleFieldStaysGone = Rule{Collections, "a field that a client has seen expire stays expired"}
-	ruleFieldIsChange  = Rule{Collections, "the expiry of a field is a change for WATCH"}
-	ruleFieldsPurged   = Rule{Collections, "expired fields are purged without a client"}
+	ruleFieldIsChange  = Rule{Collections, "the expiry of a field counts as a write for WATCH"}
+	ruleFieldsPurged   = Rule{Collections, "the router purges expired fields even if no client accesses them"}
 	ruleOwnTTL         = Rule{Collections, "only a key's own TTL makes it volatile"}
-	ruleStreamIDs      = Rule{Collections, "the IDs of a stream only rise"}
-	ruleDeliveries     = Rule{Collections, "a delivery or acknowledgement that was answered is in the stream's record"}
-	ruleNoGarbage      = Rule{Collections, "every page that no record names is deleted"}
+	ruleStreamIDs      = Rule{Collections, "a stream's IDs only increase"}
+	ruleDeliveries     = Rule{Collections, "a stream's record includes every delivery and acknowledgement that a client was told of"}
+	ruleNoGarbage      = Rule{Collections, "every page that no record references is deleted"}
 )
 
 // Collections is the section of the rules that only seeds with collections can test.
-const Collections = "§9"
+const Collections = "collections"

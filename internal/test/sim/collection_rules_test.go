@@ -23,6 +23,7 @@ var ruleChecks = []struct {
 }{
 	{"a void run aborts no transaction", watchAroundVoidRun, []planted.Bug{"VoidRunTouchesWatch", "RerunPassesWatch"}},
 	{"a checkpoint keeps the anchor of RENAME", crashesAroundFirstCheckpoint, []planted.Bug{"AnchorOverwritten"}},
+	{"RENAME keeps its place in a pipeline", pipelineBehindRename, []planted.Bug{"RenameRequeues"}},
 	{"evicted trees count as free", evictTrees, []planted.Bug{"EvictedTreeCounts"}},
 	{"volatile policies ignore field expiry", evictBesideExpiringFields, []planted.Bug{"FieldsMakeVolatile"}},
 	{"a transaction that lacks pages tries one batch", joinWithoutPages, []planted.Bug{"JoinRetried"}},
@@ -150,6 +151,31 @@ func crashDuringRename(rounds int) error {
 	x.Pass(100)
 	if old, renamed := x.do("lrange list 0 -1"), x.do("lrange renamed 0 -1"); old.N+renamed.N != 20 {
 		return fmt.Errorf("the keys have %d and %d of 20 elements: %s%s", old.N, renamed.N, old.Text, renamed.Text)
+	}
+	return nil
+}
+
+// pipelineBehindRename pipelines commands on both keys of a RENAME, which runs a second time to rewrite the
+// tree's anchor. None of them may overtake it.
+func pipelineBehindRename() error {
+	x := newPagedWorld(func(*step.Config) {})
+	defer x.Close()
+	if x.Pass(200); len(tree.Roots(x.listRecord())) == 0 {
+		panic("the list has no pages")
+	}
+	rename := []step.Statement{parseStatement("rename list renamed")}
+	inputs := []step.Input{{Kind: step.InRequest, Op: step.OpMultiKey, Conn: 1, Tag: 1, Statements: rename}}
+	for _, line := range []string{"llen renamed", "llen list", "rpush list new"} {
+		in := commandInput(line)
+		in.Tag += inputs[len(inputs)-1].Tag
+		inputs = append(inputs, in)
+	}
+	got := []int64{-1, -1, -1, -1}
+	x.Router.OnReply = func(r step.Reply, _ []byte) { got[r.Tag-1] = r.N }
+	x.Router.Step(inputs...)
+	x.Pass(1000)
+	if want := []int64{0, 100, 0, 1}; !slices.Equal(got, want) {
+		return fmt.Errorf("the replies are %d, want %d", got, want)
 	}
 	return nil
 }

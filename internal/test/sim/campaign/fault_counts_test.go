@@ -20,14 +20,14 @@ func TestSkippedFaultIsNotCountedAsApplied(t *testing.T) {
 	r := newRun(Draw(1), true)
 	r.execute(func() {
 		r.boot()
-		for _, name := range []string{"gets an old volume", "starts"} {
+		for _, name := range []string{"volume restored from a stale backup", "restart"} {
 			i := slices.IndexFunc(serverVolumeFaults, func(m faultSpec) bool { return m.name == name })
 			r.injectFault(targetDownServer, &serverVolumeFaults[i], &Step{})
 		}
 	})
 	counts := FaultCounts{}
 	counts.add(r.out.Faults)
-	if got := counts[FaultKind{targetDownServer, "gets an old volume"}]; got != (FaultCount{Skipped: 1}) {
+	if got := counts[FaultKind{targetDownServer, "volume restored from a stale backup"}]; got != (FaultCount{Skipped: 1}) {
 		t.Errorf("the restore is counted as %+v", got)
 	}
 	if got := counts.Sum(); got != (FaultCount{Applied: 1, Skipped: 1}) {

@@ -40,9 +40,9 @@ var faultClasses = []faultClass{
 // The targets of faults. A fault's name is unique for its target.
 const (
 	targetServer      = "server"
-	targetDownServer  = "server that is down"
+	targetDownServer  = "stopped server"
 	targetRouter      = "router"
-	targetMember      = "one of three routers"
+	targetMember      = "raft group"
 	targetLink        = "link"
 	targetClock       = "clock"
 	targetClient      = "client"

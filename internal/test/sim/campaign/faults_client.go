@@ -8,17 +8,17 @@ import (
 
 // clientFaults are disruptive client behaviors.
 var clientFaults = []faultSpec{
-	{"vanishes with calls under way", []faultClass{rowClients}, 4, func(r *run, s *Step) bool {
+	{"disconnects with requests pending", []faultClass{rowClients}, 4, func(r *run, s *Step) bool {
 		return r.clients.disconnect(int(s.Roll) % r.p.Clients)
 	}},
-	{"a flush races everything", []faultClass{rowDelete}, 1, func(r *run, s *Step) bool {
+	{"sends FLUSHDB", []faultClass{rowDelete}, 1, func(r *run, s *Step) bool {
 		return r.clients.sendCall(r.p.flushCall(r.p.Keys[s.Key].DB))
 	}},
-	{"writes while every copy of a key is away", []faultClass{rowBuffer}, 3, always(func(r *run, s *Step) {
+	{"all replicas of a key are disconnected", []faultClass{rowBuffer}, 3, always(func(r *run, s *Step) {
 		r.network.unplugReplicas(s)
 	})},
-	{"a long pipeline for one key", []faultClass{rowClients}, 2, func(r *run, s *Step) bool { return r.clients.sendPipeline(s) }},
-	{"an expiry races everything", []faultClass{rowDelete}, 2, func(r *run, s *Step) bool { return r.clients.expireSoon(s) }},
+	{"sends a deep pipeline on one key", []faultClass{rowClients}, 2, func(r *run, s *Step) bool { return r.clients.sendPipeline(s) }},
+	{"sets a TTL of at most 200 ms", []faultClass{rowDelete}, 2, func(r *run, s *Step) bool { return r.clients.expireSoon(s) }},
 }
 
 // sendPipeline sends a deep pipeline of calls on one key.

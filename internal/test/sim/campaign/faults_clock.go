@@ -8,20 +8,20 @@ const (
 
 // clockFaults move the router's wall clock. Servers don't use one.
 var clockFaults = []faultSpec{
-	{"steps", []faultClass{rowClocks}, 6, func(r *run, s *Step) bool {
+	{"jumps by 50 ms to 1 h", []faultClass{rowClocks}, 6, func(r *run, s *Step) bool {
 		return r.clocks.jumpWall([]int64{-hour, -1000, -50, 50, 700, 5000}[s.Roll%6])
 	}},
-	{"is hours or years off", []faultClass{rowClocks}, 2, func(r *run, s *Step) bool {
+	{"jumps by hours or years", []faultClass{rowClocks}, 2, func(r *run, s *Step) bool {
 		return r.clocks.jumpWall([]int64{-10 * year, -5 * hour, 7 * hour, year}[s.Roll%4])
 	}},
-	{"is ahead for a second, and keys are given the moment of their end", []faultClass{rowClocks}, 2, always(func(r *run, s *Step) {
+	{"is 10 min ahead for 1 s, while absolute expiries are set", []faultClass{rowClocks}, 2, always(func(r *run, s *Step) {
 		r.clocks.jumpWall(600_000)
 		r.clients.setWithAbsoluteExpiry(s, 700)
 		r.w.Pass(1000)
 		r.clocks.jumpWall(-600_000)
 		r.clients.setWithAbsoluteExpiry(s, 700)
 	})},
-	{"strobes", []faultClass{rowClocks}, 1, always(func(r *run, s *Step) {
+	{"jumps back and forth by 1 h", []faultClass{rowClocks}, 1, always(func(r *run, s *Step) {
 		for range 4 {
 			r.clocks.jumpWall(hour)
 			r.w.Settle()

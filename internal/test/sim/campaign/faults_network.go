@@ -13,57 +13,57 @@ import (
 
 // networkFaults affect the link between the router and one server.
 var networkFaults = []faultSpec{
-	{"breaks", []faultClass{rowPartition}, 2, func(r *run, s *Step) bool { return hangUp(r.w.Servers[s.Server]) }},
-	{"is reset in the middle of a reply", []faultClass{rowSlow}, 2, func(r *run, s *Step) bool {
+	{"connection closed", []faultClass{rowPartition}, 2, func(r *run, s *Step) bool { return hangUp(r.w.Servers[s.Server]) }},
+	{"connection reset after some responses", []faultClass{rowSlow}, 2, func(r *run, s *Step) bool {
 		srv := r.w.Servers[s.Server]
 		srv.DeliverSome(s.Amount)
 		return hangUp(srv)
 	}},
-	{"is unplugged", []faultClass{rowPartition}, 2, onLink(func(r *run, s *Step) {
+	{"partition: connection closed, no reconnect", []faultClass{rowPartition}, 2, onLink(func(r *run, s *Step) {
 		srv := r.timed.holdServer(s)
 		srv.Unplugged = true
 		srv.Disconnect()
 	})},
-	{"carries nothing to the server", []faultClass{rowPartition}, 3, onLink(func(r *run, s *Step) {
+	{"one-way stall, router to server", []faultClass{rowPartition}, 3, onLink(func(r *run, s *Step) {
 		r.timed.holdServer(s).HoldIn = true
 	})},
-	{"carries nothing to the router", []faultClass{rowPartition}, 3, onLink(func(r *run, s *Step) {
+	{"one-way stall, server to router", []faultClass{rowPartition}, 3, onLink(func(r *run, s *Step) {
 		r.timed.holdServer(s).HoldOut = true
 	})},
-	{"is clogged both ways", []faultClass{rowPartition}, 2, onLink(func(r *run, s *Step) {
+	{"two-way stall", []faultClass{rowPartition}, 2, onLink(func(r *run, s *Step) {
 		srv := r.timed.holdServer(s)
 		srv.HoldIn, srv.HoldOut = true, true
 	})},
-	{"is clogged for minutes", []faultClass{rowFrames}, 1, onLink(func(r *run, s *Step) {
+	{"stall of up to 6 min, router to server", []faultClass{rowFrames}, 1, onLink(func(r *run, s *Step) {
 		srv := r.w.Servers[s.Server]
 		r.timed.hold(s.Server, 60*s.Millis)
 		r.liveness.markUnhealthy(s.Server)
 		srv.HoldIn = true
 	})},
-	{"flaps", []faultClass{rowPartition}, 2, onLink(func(r *run, s *Step) { r.timed.flapsUntil[s.Server] = r.now() + s.Millis })},
-	{"is far away", []faultClass{rowSlow}, 2, onLink(func(r *run, s *Step) {
+	{"flapping every 100 ms", []faultClass{rowPartition}, 2, onLink(func(r *run, s *Step) { r.timed.flapsUntil[s.Server] = r.now() + s.Millis })},
+	{"latency of 5 to 400 ms", []faultClass{rowSlow}, 2, onLink(func(r *run, s *Step) {
 		r.network.degradeLink(s, sim.NetworkFaults{Delay: int64(5 + s.Roll%300), Jitter: int64(s.Roll >> 10 % 100)})
 	})},
-	{"carries a few KB/s", []faultClass{rowSlow}, 2, onLink(func(r *run, s *Step) {
+	{"bandwidth of a few KB/s", []faultClass{rowSlow}, 2, onLink(func(r *run, s *Step) {
 		r.network.degradeLink(s, sim.NetworkFaults{PerTick: int(20 + s.Roll%100)})
 	})},
-	{"carries a few MB/s", []faultClass{rowSlow}, 4, onLink(func(r *run, s *Step) {
+	{"bandwidth of a few MB/s", []faultClass{rowSlow}, 4, onLink(func(r *run, s *Step) {
 		r.network.degradeLink(s, sim.NetworkFaults{PerTick: int(20_000 + s.Roll%100_000)})
 	})},
-	{"carries no large values", []faultClass{rowSlow}, 4, onLink(func(r *run, s *Step) { r.timed.holdServer(s).HoldLarge = true })},
-	{"is cut while it carries a large value", []faultClass{rowSlow}, 3, func(r *run, s *Step) bool {
+	{"large values stall", []faultClass{rowSlow}, 4, onLink(func(r *run, s *Step) { r.timed.holdServer(s).HoldLarge = true })},
+	{"connection closed during a large value", []faultClass{rowSlow}, 3, func(r *run, s *Step) bool {
 		return r.network.cutDuringLargeValue(s)
 	}},
-	{"loses frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) {
+	{"frames dropped", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) {
 		r.network.degradeLink(s, sim.NetworkFaults{Lost: frameFaultRate(s)})
 	})},
-	{"repeats frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) {
+	{"frames duplicated", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) {
 		r.network.degradeLink(s, sim.NetworkFaults{Doubled: frameFaultRate(s)})
 	})},
-	{"swaps frames", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) {
+	{"frames reordered", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) {
 		r.network.degradeLink(s, sim.NetworkFaults{Delay: 20, Swapped: frameFaultRate(s)})
 	})},
-	{"flips bits", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) {
+	{"frames corrupted", []faultClass{rowFrames}, 2, onLink(func(r *run, s *Step) {
 		r.network.degradeLink(s, sim.NetworkFaults{Damaged: frameFaultRate(s)})
 	})},
 }

@@ -8,39 +8,39 @@ import (
 
 // routerFaults affect a single running router.
 var routerFaults = []faultSpec{
-	{"killed", []faultClass{rowRouter, rowPower}, 2, always(func(r *run, _ *Step) { r.router.killRouter(0, 0) })},
-	{"killed while its journal syncs", []faultClass{rowRouter, rowPower, rowTorn}, 2, func(r *run, s *Step) bool {
+	{"crash, unsynced writes lost", []faultClass{rowRouter, rowPower}, 2, always(func(r *run, _ *Step) { r.router.killRouter(0, 0) })},
+	{"crash during a journal sync", []faultClass{rowRouter, rowPower, rowTorn}, 2, func(r *run, s *Step) bool {
 		if !r.router.queueJournalWrites(s) {
 			return false
 		}
 		r.router.killRouter(s.Amount-1, int(s.Roll>>22%5))
 		return true
 	}},
-	{"stopped", []faultClass{rowRouter}, 2, always(func(r *run, _ *Step) {
+	{"graceful shutdown", []faultClass{rowRouter}, 2, always(func(r *run, _ *Step) {
 		r.w.Router.Stop()
 		r.calls.orphanAll()
 		r.multiKey.orphanAll()
 	})},
-	{"its journal fails", []faultClass{rowDisk}, 2, func(r *run, s *Step) bool { return r.router.failJournal(s) }},
-	{"its disk stalls", []faultClass{rowDisk}, 6, always(func(r *run, s *Step) {
+	{"journal write error", []faultClass{rowDisk}, 2, func(r *run, s *Step) bool { return r.router.failJournal(s) }},
+	{"disk stall", []faultClass{rowDisk}, 6, always(func(r *run, s *Step) {
 		r.timed.hold(len(r.w.Servers), s.Millis)
 		r.w.Router.HoldSync = true
 	})},
-	{"its disk is full", []faultClass{rowDisk}, 2, func(r *run, s *Step) bool { return r.router.fillJournalDisk(s) }},
-	{"vanishes without a word", []faultClass{rowRouter, rowPower}, 1, always(func(r *run, _ *Step) {
+	{"disk full", []faultClass{rowDisk}, 2, func(r *run, s *Step) bool { return r.router.fillJournalDisk(s) }},
+	{"power loss, connections left half-open", []faultClass{rowRouter, rowPower}, 1, always(func(r *run, _ *Step) {
 		r.w.Router.Vanish()
 		r.calls.orphanAll()
 		r.multiKey.orphanAll()
 	})},
-	{"ends with all servers", []faultClass{rowRouter}, 1, always(func(r *run, s *Step) {
+	{"crash together with all servers", []faultClass{rowRouter}, 1, always(func(r *run, s *Step) {
 		r.router.killRouter(s.Amount-1, int(s.Roll>>22%5))
 		for n := range r.w.Servers {
 			r.servers.killServer(&Step{Server: n}, int(s.Roll>>(4*n)%5))
 		}
 	})},
-	{"a bit of its journal flips", []faultClass{rowTorn}, 2, func(r *run, s *Step) bool { return r.router.corruptJournal(s) }},
-	{"paused", []faultClass{rowPause}, 2, always(func(r *run, s *Step) { r.w.PauseRouter(s.Millis) })},
-	{"paused with all servers", []faultClass{rowPause}, 1, always(func(r *run, s *Step) { r.w.Pause(s.Millis * 10) })},
+	{"bit flip in a journal value", []faultClass{rowTorn}, 2, func(r *run, s *Step) bool { return r.router.corruptJournal(s) }},
+	{"pause", []faultClass{rowPause}, 2, always(func(r *run, s *Step) { r.w.PauseRouter(s.Millis) })},
+	{"pause together with all servers", []faultClass{rowPause}, 1, always(func(r *run, s *Step) { r.w.Pause(s.Millis * 10) })},
 }
 
 // routerInjector crashes and restarts a single router, and injects faults into its journal and its volume.

@@ -10,18 +10,18 @@ import (
 // routerVolumeFaults lose or replace the volume of a running router, or start a second router on a copy of
 // it. They are used only in runs with Params.JournalFaults.
 var routerVolumeFaults = []faultSpec{
-	{"its journal is lost", []faultClass{rowJournal}, 2, func(r *run, s *Step) bool { return r.router.loseJournal(s) }},
-	{"a copy of its journal is made", []faultClass{rowJournal}, 3, func(r *run, _ *Step) bool { return r.router.backUpJournal() }},
-	{"an older copy of its journal is restored", []faultClass{rowJournal}, 4, func(r *run, s *Step) bool {
+	{"journal lost", []faultClass{rowJournal}, 2, func(r *run, s *Step) bool { return r.router.loseJournal(s) }},
+	{"journal backed up", []faultClass{rowJournal}, 3, func(r *run, _ *Step) bool { return r.router.backUpJournal() }},
+	{"journal restored from a stale backup", []faultClass{rowJournal}, 4, func(r *run, s *Step) bool {
 		return r.router.restoreJournal(s)
 	}},
-	{"starts on an empty volume by mistake", []faultClass{rowJournal}, 3, func(r *run, s *Step) bool {
+	{"started on an empty volume by mistake", []faultClass{rowJournal}, 3, func(r *run, s *Step) bool {
 		return r.router.startOnEmptyVolume(s)
 	}},
-	{"is paused, and another takes its place", []faultClass{rowSplitBrain}, 3, func(r *run, s *Step) bool {
+	{"paused and replaced", []faultClass{rowSplitBrain}, 3, func(r *run, s *Step) bool {
 		return r.splitBrain.replaceRouter(s)
 	}},
-	{"that was replaced resumes", []faultClass{rowSplitBrain}, 6, func(r *run, s *Step) bool { return r.splitBrain.resumeDeposed(s) }},
+	{"deposed router resumes", []faultClass{rowSplitBrain}, 6, func(r *run, s *Step) bool { return r.splitBrain.resumeDeposed(s) }},
 }
 
 // journalBackup is a snapshot of the router's volume, with the highest epoch and sequence that a server

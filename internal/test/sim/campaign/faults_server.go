@@ -20,70 +20,70 @@ var serverFaults, serverVolumeFaults []faultSpec
 
 func init() {
 	serverFaults = []faultSpec{
-		{"loses its power", []faultClass{rowKill, rowPower}, 4, always(func(r *run, s *Step) { r.servers.killServer(s, 0) })},
-		{"is killed, a part of its last writes on disk", []faultClass{rowKill, rowTorn}, 3, always(func(r *run, s *Step) {
+		{"crash, unsynced writes lost", []faultClass{rowKill, rowPower}, 4, always(func(r *run, s *Step) { r.servers.killServer(s, 0) })},
+		{"crash, some or all unsynced writes kept", []faultClass{rowKill, rowTorn}, 3, always(func(r *run, s *Step) {
 			r.servers.killServer(s, s.Amount)
 		})},
-		{"is stopped in order", []faultClass{rowKill}, 3, always(func(r *run, s *Step) {
+		{"graceful shutdown", []faultClass{rowKill}, 3, always(func(r *run, s *Step) {
 			r.liveness.markUnhealthy(s.Server)
 			r.w.Servers[s.Server].Stop()
 		})},
-		{"goes without a word", []faultClass{rowPower, rowSlow}, 2, always(func(r *run, s *Step) {
+		{"power loss, connection left half-open", []faultClass{rowPower, rowSlow}, 2, always(func(r *run, s *Step) {
 			r.liveness.markUnhealthy(s.Server)
 			r.w.Servers[s.Server].Vanish(r.model.limitPowerLoss(s.Server, 0))
 			r.cover(stateHalfOpen)
 		})},
-		{"is killed with every other", []faultClass{rowKill}, 1, always(func(r *run, s *Step) {
+		{"all servers crash", []faultClass{rowKill}, 1, always(func(r *run, s *Step) {
 			for n := range r.w.Servers {
 				r.servers.killServer(&Step{Server: n}, int(s.Roll>>(4*n)%5))
 			}
 		})},
-		{"is paused", []faultClass{rowPause}, 3, always(func(r *run, s *Step) { r.timed.holdServer(s).Paused = true })},
-		{"its disk stalls", []faultClass{rowDisk}, 3, always(func(r *run, s *Step) { r.timed.holdServer(s).HoldSync = true })},
-		{"its disk stalls for 10 s", []faultClass{rowDisk}, 1, always(func(r *run, s *Step) {
+		{"pause", []faultClass{rowPause}, 3, always(func(r *run, s *Step) { r.timed.holdServer(s).Paused = true })},
+		{"disk stall", []faultClass{rowDisk}, 3, always(func(r *run, s *Step) { r.timed.holdServer(s).HoldSync = true })},
+		{"disk stall of 10 s", []faultClass{rowDisk}, 1, always(func(r *run, s *Step) {
 			r.timed.hold(s.Server, 10_000)
 			r.liveness.markUnhealthy(s.Server)
 			r.w.Servers[s.Server].HoldSync = true
 		})},
-		{"its disk is full", []faultClass{rowDisk}, 2, always(func(r *run, s *Step) {
+		{"disk full, all writes fail", []faultClass{rowDisk}, 2, always(func(r *run, s *Step) {
 			r.servers.setDiskFaults(s, serverdisk.Faults{Full: true})
 		})},
-		{"its disk has no room for records", []faultClass{rowDisk}, 2, always(func(r *run, s *Step) {
+		{"low disk space, new records refused", []faultClass{rowDisk}, 2, always(func(r *run, s *Step) {
 			r.servers.setDiskFaults(s, serverdisk.Faults{Capacity: wire.CapacityLow + wire.Capacity(s.Roll%2)})
 		})},
-		{"loses its power at a sync", []faultClass{rowPower, rowTorn}, 3, func(r *run, s *Step) bool { return r.servers.cutPowerAtSync(s) }},
-		{"its next sync fails", []faultClass{rowDisk}, 2, always(func(r *run, s *Step) {
+		{"power loss during a sync", []faultClass{rowPower, rowTorn}, 3, func(r *run, s *Step) bool { return r.servers.cutPowerAtSync(s) }},
+		{"sync error", []faultClass{rowDisk}, 2, always(func(r *run, s *Step) {
 			r.servers.setDiskFaults(s, serverdisk.Faults{SyncFails: true})
 		})},
-		{"its values can't be read", []faultClass{rowDisk}, 2, always(func(r *run, s *Step) {
+		{"read errors", []faultClass{rowDisk}, 2, always(func(r *run, s *Step) {
 			r.servers.setDiskFaults(s, serverdisk.Faults{ReadFails: true})
 		})},
-		{"its values come late", []faultClass{rowDisk}, 4, always(func(r *run, s *Step) {
+		{"slow disk reads", []faultClass{rowDisk}, 4, always(func(r *run, s *Step) {
 			r.servers.setDiskFaults(s, serverdisk.Faults{ReadMillis: 1 << (s.Roll % 12)})
 		})},
-		{"a bit of a value flips", []faultClass{rowTorn}, 4, func(r *run, s *Step) bool { return r.servers.corruptValue(s.Server, s.Key) }},
-		{"bits flip, elsewhere on every copy", []faultClass{rowTorn}, 2, func(r *run, s *Step) bool {
+		{"bit flip in a value", []faultClass{rowTorn}, 4, func(r *run, s *Step) bool { return r.servers.corruptValue(s.Server, s.Key) }},
+		{"bit flips in a different key on each server", []faultClass{rowTorn}, 2, func(r *run, s *Step) bool {
 			return r.servers.corruptOnEveryServer(s)
 		}},
-		{"holds a record of another router", []faultClass{rowClocks}, 6, func(r *run, s *Step) bool {
+		{"record from a router of an earlier release inserted", []faultClass{rowClocks}, 6, func(r *run, s *Step) bool {
 			return r.servers.insertForeignRecord(s)
 		}},
-		{"a backup of its volume is made", []faultClass{rowWiped}, 3, always(func(r *run, s *Step) {
+		{"volume backed up", []faultClass{rowWiped}, 3, always(func(r *run, s *Step) {
 			r.servers.backups[s.Server] = &backup{r.w.Servers[s.Server].Snapshot(), r.liveness.sessions[s.Server]}
 		})},
 	}
 	serverVolumeFaults = []faultSpec{
-		{"starts", []faultClass{rowKill}, 6, always(func(*run, *Step) {})},
-		{"is wiped", []faultClass{rowWiped}, 3, func(r *run, s *Step) bool {
+		{"restart", []faultClass{rowKill}, 6, always(func(*run, *Step) {})},
+		{"volume wiped", []faultClass{rowWiped}, 3, func(r *run, s *Step) bool {
 			if !r.model.expendable(s.Server) {
 				return false
 			}
 			r.servers.wipe(s.Server)
 			return true
 		}},
-		{"gets an old volume", []faultClass{rowWiped}, 3, func(r *run, s *Step) bool { return r.servers.restoreBackup(s.Server) }},
-		{"gets the volume of another", []faultClass{rowWiped}, 1, func(r *run, s *Step) bool { return r.servers.startOnWrongVolume(s) }},
-		{"a file of its volume is damaged, cut off or lost", []faultClass{rowTorn}, 3, func(r *run, s *Step) bool {
+		{"volume restored from a stale backup", []faultClass{rowWiped}, 3, func(r *run, s *Step) bool { return r.servers.restoreBackup(s.Server) }},
+		{"started on another server's volume", []faultClass{rowWiped}, 1, func(r *run, s *Step) bool { return r.servers.startOnWrongVolume(s) }},
+		{"file corrupted, truncated or deleted", []faultClass{rowTorn}, 3, func(r *run, s *Step) bool {
 			return r.servers.damageFile(s)
 		}},
 	}

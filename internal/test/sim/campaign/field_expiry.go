@@ -18,8 +18,8 @@ func init() {
 		"hpexpire $k $t fields 8"+strings.Repeat(" $m", 8), "hgetex $k px $t fields 3 $m $m $m",
 		"hpersist $k fields 4 $m $m $m $m", "hpttl $k fields 4 $m $m $m $m", "hgetdel $k fields 2 $m $m")
 	collectionScenarios = append(collectionScenarios,
-		faultSpec{"a field was answered as expired, the router dies, and the clock is set back", []faultClass{rowClocks, rowDelete}, 1, onCollections(clockSetBackAfterFieldExpiry)},
-		faultSpec{"HPERSIST reaches one copy, the router dies, and the field expires", []faultClass{rowRouter, rowPower}, 1, onCollections(unrecordedPersist)},
+		faultSpec{"field read as expired, then router crash and clock set back", []faultClass{rowClocks, rowDelete}, 1, onCollections(clockSetBackAfterFieldExpiry)},
+		faultSpec{"router crash leaves HPERSIST on one replica, then the field expires", []faultClass{rowRouter, rowPower}, 1, onCollections(unrecordedPersist)},
 		faultSpec{"a field of a watched hash expires", []faultClass{rowClients}, 1, onCollections(watchedFieldExpires)})
 }
 

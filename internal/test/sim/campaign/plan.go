@@ -35,7 +35,7 @@ const (
 	finalScenario  // a scenario at the end of a run, chosen round-robin
 )
 
-var categoryNames = [...]string{"traffic", "crumb", "settle", "pass", "server", "router", "network", "clocks", "client", "sweep", categories: "", randomScenario: "story", finalScenario: "encore"}
+var categoryNames = [...]string{"traffic", "micro-step", "settle", "pass", "server", "router", "network", "clocks", "client", "sweep", categories: "", randomScenario: "scenario", finalScenario: "final scenario"}
 
 // categoryWeights are the default weights, roughly in percent. Each seed scales them.
 var categoryWeights = [categories]int{

@@ -16,30 +16,30 @@ const raftOneIn = 3
 
 // memberFaults affect the routers of a raft group, their disks and their links.
 var memberFaults = []faultSpec{
-	{"is cut off from the others, and leads on", []faultClass{rowMembers}, 8, onGroup((*sim.RaftGroup).SplitBrain)},
-	{"stands still while another one leads", []faultClass{rowMembers, rowPause}, 4, onGroup((*sim.RaftGroup).PauseLeader)},
-	{"is replaced unnoticed, and gets reads", []faultClass{rowMembers}, 2, func(r *run, s *Step) bool {
+	{"leader partitioned from its peers (split brain)", []faultClass{rowMembers}, 8, onGroup((*sim.RaftGroup).SplitBrain)},
+	{"leader paused during a failover", []faultClass{rowMembers, rowPause}, 4, onGroup((*sim.RaftGroup).PauseLeader)},
+	{"reads at a deposed leader", []faultClass{rowMembers}, 2, func(r *run, s *Step) bool {
 		return r.members.readAtDeposedLeader(s)
 	}},
-	{"any set of them is paused for 0.5 to 5 s", []faultClass{rowMemberHealth, rowPause}, 3, func(r *run, s *Step) bool {
+	{"any members paused for 0.5 to 5 s", []faultClass{rowMemberHealth, rowPause}, 3, func(r *run, s *Step) bool {
 		return r.members.pauseMembers(s)
 	}},
-	{"its disk hangs", []faultClass{rowMemberHealth}, 3, onGroup((*sim.RaftGroup).HangDisk)},
-	{"its disk is slow", []faultClass{rowMemberHealth}, 3, onGroup((*sim.RaftGroup).SlowDisk)},
-	{"its disk is full", []faultClass{rowMemberHealth}, 2, func(r *run, s *Step) bool { return r.members.fillMemberDisk(s) }},
-	{"its link is slow", []faultClass{rowMemberHealth}, 3, onGroup((*sim.RaftGroup).SlowLink)},
-	{"its link holds up traffic, one way or both", []faultClass{rowMemberHealth}, 2, onGroup((*sim.RaftGroup).Blackhole)},
-	{"its core is stuck", []faultClass{rowMemberHealth}, 1, onGroup((*sim.RaftGroup).BlockCore)},
-	{"all reach each other again", []faultClass{rowMembers}, 7, always(func(r *run, _ *Step) { r.group.HealAll() })},
-	{"does not reach a server", []faultClass{rowMembers}, 2, onGroup((*sim.RaftGroup).PartitionServer)},
-	{"hears another one late", []faultClass{rowMembers}, 4, onGroup((*sim.RaftGroup).DelayMessages)},
-	{"is killed, or starts", []faultClass{rowMembers, rowPower}, 4, onGroup((*sim.RaftGroup).Kill)},
-	{"hands the lead over", []faultClass{rowMembers}, 2, onGroup((*sim.RaftGroup).HandOver)},
-	{"commits a transaction that some servers never get", []faultClass{rowMembers}, 3, failoverAfterEarlyReply},
-	{"is wiped", []faultClass{rowMemberVolumes}, 4, onGroup((*sim.RaftGroup).Wipe)},
-	{"an older copy of its volume is restored", []faultClass{rowMemberVolumes}, 3, onGroup((*sim.RaftGroup).Restore)},
-	{"starts on an empty volume, as does another one, by mistake", []faultClass{rowMemberVolumes}, 1, onGroup((*sim.RaftGroup).Unmount)},
-	{"loses its power while it votes", []faultClass{rowMembers, rowPower}, 1, onGroup((*sim.RaftGroup).VoteTwice)},
+	{"hung disk", []faultClass{rowMemberHealth}, 3, onGroup((*sim.RaftGroup).HangDisk)},
+	{"slow disk", []faultClass{rowMemberHealth}, 3, onGroup((*sim.RaftGroup).SlowDisk)},
+	{"disk full", []faultClass{rowMemberHealth}, 2, func(r *run, s *Step) bool { return r.members.fillMemberDisk(s) }},
+	{"slow link", []faultClass{rowMemberHealth}, 3, onGroup((*sim.RaftGroup).SlowLink)},
+	{"one-way or two-way link stall", []faultClass{rowMemberHealth}, 2, onGroup((*sim.RaftGroup).Blackhole)},
+	{"leader's core blocked, heartbeats continue", []faultClass{rowMemberHealth}, 1, onGroup((*sim.RaftGroup).BlockCore)},
+	{"partitions and member faults healed", []faultClass{rowMembers}, 7, always(func(r *run, _ *Step) { r.group.HealAll() })},
+	{"member partitioned from a server", []faultClass{rowMembers}, 2, onGroup((*sim.RaftGroup).PartitionServer)},
+	{"messages from one member to another delayed", []faultClass{rowMembers}, 4, onGroup((*sim.RaftGroup).DelayMessages)},
+	{"member crash or restart", []faultClass{rowMembers, rowPower}, 4, onGroup((*sim.RaftGroup).Kill)},
+	{"leadership transfer", []faultClass{rowMembers}, 2, onGroup((*sim.RaftGroup).HandOver)},
+	{"leadership transfer or crash after an MSET that some replicas missed", []faultClass{rowMembers}, 3, failoverAfterEarlyReply},
+	{"volume wiped", []faultClass{rowMemberVolumes}, 4, onGroup((*sim.RaftGroup).Wipe)},
+	{"volume restored from a stale backup", []faultClass{rowMemberVolumes}, 3, onGroup((*sim.RaftGroup).Restore)},
+	{"two members started on empty volumes by mistake", []faultClass{rowMemberVolumes}, 1, onGroup((*sim.RaftGroup).Unmount)},
+	{"power loss during a vote", []faultClass{rowMembers, rowPower}, 1, onGroup((*sim.RaftGroup).VoteTwice)},
 }
 
 func onGroup(fault func(*sim.RaftGroup) bool) func(*run, *Step) bool {

@@ -13,105 +13,105 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
-// scenarios lists the scripted steps, which traces call stories. A scenario applies events to one key in an
-// order that random steps almost never produce. Each is the shortest history in which a client would
-// observe the violation of some rule. It starts with all nodes up, and does not clean up after itself.
+// scenarios lists the scripted steps. A scenario applies events to one key in an order that random steps
+// almost never produce. Each is the shortest history in which a client would observe the violation of some
+// rule. It starts with all nodes up, and does not clean up after itself.
 var scenarios []faultSpec
 
 func init() {
 	scenarios = []faultSpec{
-		{"copies take turns in being away", []faultClass{rowKill, rowBuffer, rowPartition}, 4, scripted(alternatingReplicas)},
-		{"a volume that forgot is asked alone", []faultClass{rowWiped}, 2, scripted(readStaleVolume)},
-		{"two volumes that forgot agree", []faultClass{rowWiped}, 4, scripted(staleReplicasAgree)},
-		{"a delete is lost on its way, and its copy asked alone", []faultClass{rowDelete, rowPartition}, 2, scripted(lostDelete)},
-		{"what was read was not synced, and the power goes", []faultClass{rowPower}, 2, scripted(powerLossAfterUnsyncedRead)},
-		{"bits flip in what a note would pay", []faultClass{rowTorn}, 3, scripted(corruptHintedRecord)},
-		{"an answer comes late, under a newer write", []faultClass{rowFrames, rowSlow}, 2, scripted(lateResponse)},
-		{"a write misses a copy under a comparison", []faultClass{rowSlow, rowFrames}, 5, scripted(hintDuringSweep)},
-		{"another router wrote before", []faultClass{rowClocks}, 2, scripted(foreignWrite)},
-		{"a write reached one copy, and the router dies", []faultClass{rowRouter, rowPower}, 5, scripted(unrecordedWrite)},
-		{"a value is computed without a copy that has another, and two routers die", []faultClass{rowRouter, rowPower}, 4, scripted(updateWithoutNewestReplica)},
-		{"a read writes back what is replaced meanwhile", []faultClass{rowRouter, rowPartition}, 4, scripted(readRepairRace)},
-		{"a small value is lost before a large one", []faultClass{rowFrames}, 2, scripted(smallValueLostBeforeLarge)},
-		{"the end of a note is not on the disk, and the router dies", []faultClass{rowRouter, rowPower}, 2, scripted(unsyncedHintRemoval)},
-		{"a backup from before a payment is restored, and the router dies", []faultClass{rowWiped, rowRouter}, 2, scripted(restoreAfterHintReplay)},
-		{"who holds what another is owed is wiped, and the router dies", []faultClass{rowWiped, rowRouter}, 2, scripted(wipeOnlyHolder)},
-		{"a copy confirms a write and loses it with its volume", []faultClass{rowWiped, rowPower}, 2, scripted(volumeLostAfterConfirm)},
-		{"who alone has a write under way is wiped", []faultClass{rowWiped, rowRouter}, 3, scripted(wipeDuringWrite)},
-		{"what a note would pay has expired, and nobody holds it", []faultClass{rowWiped, rowDelete}, 4, scripted(expiredHint)},
-		{"a key was answered as expired, the router dies, and the clock is set back", []faultClass{rowClocks, rowDelete}, 3, scripted(clockSetBackAfterExpiry)},
-		{"an older write is missed under a newer one", []faultClass{rowSlow, rowRouter}, 6, scripted(overtakenWrite)},
-		{"copies are equal that lack what only the journal has", []faultClass{rowWiped, rowBuffer}, 8, scripted(sweepMissesJournalRecord)},
-		{"copies are equal that lack what a router had under way", []faultClass{rowRouter, rowBuffer}, 3, scripted(sweepMissesInFlightWrite)},
-		{"the router's journal is lost, and with it what servers know", []faultClass{rowJournal, rowDelete, rowClocks}, 6, scripted(adoptServerOnlyState)},
-		{"a server goes without a word, and comes back empty", []faultClass{rowPower, rowWiped}, 2, scripted(silentWipe)},
-		{"the lanes to the copies are full", []faultClass{rowSlow}, 8, scripted(fullLanes)},
-		{"a note collapses under an older write", []faultClass{rowSlow}, 10, scripted(collapseDuringWrite)},
-		{"all disks hang, and more is written than may wait", []faultClass{rowDisk}, 4, scripted(hungDisks)},
-		{"the router stands still while answers wait", []faultClass{rowPause}, 1, scripted(pausedRouter)},
-		{"a pipeline comes after a long silence", []faultClass{rowClients}, 1, scripted(pipelineAfterIdle)},
-		{"a key is asked for, and paid before all have answered", []faultClass{rowBuffer}, 4, scripted(hintReplayDuringRead)},
-		{"a delete is forgotten over a note that a restart brings back", []faultClass{rowRouter, rowDelete}, 3, scripted(tombstoneGCWithStaleHint)},
-		{"who has forgotten a delete is away, and notes collapse", []faultClass{rowBuffer, rowDelete}, 6, scripted(collapseAfterTombstoneGC)},
-		{"a delete is forgotten while an older record is on its way in a page", []faultClass{rowWiped, rowDelete}, 8, scripted(tombstoneGCDuringRefill)},
-		{"a step over several keys reaches some servers, and the router dies", []faultClass{rowRouter, rowPower}, 0, scripted(partialMultiKeyWrite)},
-		{"the router dies before it has removed a transaction's hints", []faultClass{rowRouter, rowPower}, 2, scripted(deferredHintRemoval)},
-		{"a mark is made under a comparison", []faultClass{rowSlow, rowFrames}, 0, scripted(dirtyDuringSweep)},
-		{"a copy is paid that has no room", []faultClass{rowDisk}, 0, scripted(hintReplayToFullDisk)},
-		{"of one value a copy is damaged, and another one gone", []faultClass{rowTorn, rowWiped}, 0, scripted(corruptAndWipedReplicas)},
-		{"a throng around one key", []faultClass{rowFrames, rowKill, rowPower}, 6, scripted(randomEventsOnKey)},
+		{"replicas go down in turn", []faultClass{rowKill, rowBuffer, rowPartition}, 4, scripted(alternatingReplicas)},
+		{"read from only a wiped or rolled-back replica", []faultClass{rowWiped}, 2, scripted(readStaleVolume)},
+		{"stale replicas agree while the current one is down", []faultClass{rowWiped}, 4, scripted(staleReplicasAgree)},
+		{"read from only the replica that missed a delete", []faultClass{rowDelete, rowPartition}, 2, scripted(lostDelete)},
+		{"power loss after a read of an unsynced write", []faultClass{rowPower}, 2, scripted(powerLossAfterUnsyncedRead)},
+		{"replicas of a hinted record are corrupted", []faultClass{rowTorn}, 3, scripted(corruptHintedRecord)},
+		{"late response during a newer write", []faultClass{rowFrames, rowSlow}, 2, scripted(lateResponse)},
+		{"replica misses a write during a sweep", []faultClass{rowSlow, rowFrames}, 5, scripted(hintDuringSweep)},
+		{"write over a record from a router of an earlier release", []faultClass{rowClocks}, 2, scripted(foreignWrite)},
+		{"router crash leaves a write on one replica", []faultClass{rowRouter, rowPower}, 5, scripted(unrecordedWrite)},
+		{"update without the newest replica, between two router crashes", []faultClass{rowRouter, rowPower}, 4, scripted(updateWithoutNewestReplica)},
+		{"read repair races a newer write", []faultClass{rowRouter, rowPartition}, 4, scripted(readRepairRace)},
+		{"small write dropped, then a large write of the key arrives", []faultClass{rowFrames}, 2, scripted(smallValueLostBeforeLarge)},
+		{"router crash before a hint's removal is synced", []faultClass{rowRouter, rowPower}, 2, scripted(unsyncedHintRemoval)},
+		{"router crash, then a replica is restored to before a hint replay", []faultClass{rowWiped, rowRouter}, 2, scripted(restoreAfterHintReplay)},
+		{"router crash, then the only replica with a hinted record is wiped", []faultClass{rowWiped, rowRouter}, 2, scripted(wipeOnlyHolder)},
+		{"replica acknowledges a write, then is wiped or rolled back", []faultClass{rowWiped, rowPower}, 2, scripted(volumeLostAfterConfirm)},
+		{"the only replica with a pending write is wiped", []faultClass{rowWiped, rowRouter}, 3, scripted(wipeDuringWrite)},
+		{"hint for an expired record that no replica holds", []faultClass{rowWiped, rowDelete}, 4, scripted(expiredHint)},
+		{"key read as expired, then router crash and clock set back", []faultClass{rowClocks, rowDelete}, 3, scripted(clockSetBackAfterExpiry)},
+		{"replica misses a write while a newer one is in flight", []faultClass{rowSlow, rowRouter}, 6, scripted(overtakenWrite)},
+		{"sweep of equal replicas that lack a record in the journal", []faultClass{rowWiped, rowBuffer}, 8, scripted(sweepMissesJournalRecord)},
+		{"sweep of equal replicas that lack a write in flight at a router crash", []faultClass{rowRouter, rowBuffer}, 3, scripted(sweepMissesInFlightWrite)},
+		{"journal lost, and only some servers know of a write or flush", []faultClass{rowJournal, rowDelete, rowClocks}, 6, scripted(adoptServerOnlyState)},
+		{"server returns wiped while its old connection is half-open", []faultClass{rowPower, rowWiped}, 2, scripted(silentWipe)},
+		{"read while the send queues to replicas are full", []faultClass{rowSlow}, 8, scripted(fullLanes)},
+		{"hint collapses into a dirty flag while an older write is in flight", []faultClass{rowSlow}, 10, scripted(collapseDuringWrite)},
+		{"writes exceed the buffer while all replicas' disks hang", []faultClass{rowDisk}, 4, scripted(hungDisks)},
+		{"router paused while responses are pending", []faultClass{rowPause}, 1, scripted(pausedRouter)},
+		{"pipeline after an idle period", []faultClass{rowClients}, 1, scripted(pipelineAfterIdle)},
+		{"hint replay during a read", []faultClass{rowBuffer}, 4, scripted(hintReplayDuringRead)},
+		{"tombstone GC while a restart can bring back a stale hint", []faultClass{rowRouter, rowDelete}, 3, scripted(tombstoneGCWithStaleHint)},
+		{"hints collapse while the replicas that collected a tombstone are down", []faultClass{rowBuffer, rowDelete}, 6, scripted(collapseAfterTombstoneGC)},
+		{"tombstone GC while a resync carries an older record", []faultClass{rowWiped, rowDelete}, 8, scripted(tombstoneGCDuringRefill)},
+		{"router crash after an MSET reached only some servers", []faultClass{rowRouter, rowPower}, 0, scripted(partialMultiKeyWrite)},
+		{"router crash before a transaction's hints are removed", []faultClass{rowRouter, rowPower}, 2, scripted(deferredHintRemoval)},
+		{"replica flagged dirty during a sweep", []faultClass{rowSlow, rowFrames}, 0, scripted(dirtyDuringSweep)},
+		{"hint replay to a full disk", []faultClass{rowDisk}, 0, scripted(hintReplayToFullDisk)},
+		{"one replica corrupted and another wiped", []faultClass{rowTorn, rowWiped}, 0, scripted(corruptAndWipedReplicas)},
+		{"random requests and faults on one key", []faultClass{rowFrames, rowKill, rowPower}, 6, scripted(randomEventsOnKey)},
 	}
 }
 
 // scenarioPreconditions restricts scenarios, by name, to the parameters under which they can occur.
 var scenarioPreconditions = map[string]func(*Params) bool{
-	"two volumes that forgot agree":            func(p *Params) bool { return p.Duplication >= 2 },
-	"a write misses a copy under a comparison": allowsLateResponse,
-	"a mark is made under a comparison":        func(p *Params) bool { return allowsLateResponse(p) && p.Config.TableBudget < 1000 },
-	"what a note would pay has expired, and nobody holds it": func(p *Params) bool {
+	"stale replicas agree while the current one is down": func(p *Params) bool { return p.Duplication >= 2 },
+	"replica misses a write during a sweep":              allowsLateResponse,
+	"replica flagged dirty during a sweep":               func(p *Params) bool { return allowsLateResponse(p) && p.Config.TableBudget < 1000 },
+	"hint for an expired record that no replica holds": func(p *Params) bool {
 		return p.Duplication >= 1 && p.Config.TableBudget > 1000 && slices.ContainsFunc(p.Keys, func(k Key) bool { return k.Class == expiring })
 	},
-	"an older write is missed under a newer one": func(p *Params) bool {
+	"replica misses a write while a newer one is in flight": func(p *Params) bool {
 		return p.Duplication >= 1 && p.Config.DeadlineMillis >= 300 && p.Config.SlowMisses > 1
 	},
-	"who alone has a write under way is wiped": func(p *Params) bool { return p.Duplication >= 1 && p.Config.JournalBudget <= 1000 },
-	"copies are equal that lack what only the journal has": func(p *Params) bool {
+	"the only replica with a pending write is wiped": func(p *Params) bool { return p.Duplication >= 1 && p.Config.JournalBudget <= 1000 },
+	"sweep of equal replicas that lack a record in the journal": func(p *Params) bool {
 		return p.Duplication >= 1 && p.Config.JournalBudget > 1000
 	},
-	"copies are equal that lack what a router had under way":                   func(p *Params) bool { return p.Duplication >= 1 },
-	"the router's journal is lost, and with it what servers know":              func(p *Params) bool { return p.JournalFaults && p.Duplication >= 1 },
-	"the lanes to the copies are full":                                         hasSmallLanes,
-	"a value is computed without a copy that has another, and two routers die": func(p *Params) bool { return p.Duplication >= 1 },
-	"a read writes back what is replaced meanwhile": func(p *Params) bool {
+	"sweep of equal replicas that lack a write in flight at a router crash": func(p *Params) bool { return p.Duplication >= 1 },
+	"journal lost, and only some servers know of a write or flush":          func(p *Params) bool { return p.JournalFaults && p.Duplication >= 1 },
+	"read while the send queues to replicas are full":                       hasSmallLanes,
+	"update without the newest replica, between two router crashes":         func(p *Params) bool { return p.Duplication >= 1 },
+	"read repair races a newer write": func(p *Params) bool {
 		return p.Duplication >= 1 && p.Config.DeadlineMillis > 3*step.TickInterval
 	},
-	"a small value is lost before a large one": func(p *Params) bool {
+	"small write dropped, then a large write of the key arrives": func(p *Params) bool {
 		return slices.Max(p.ValueBytes) > wire.LargeValue && p.Config.MaxValue > 2*wire.LargeValue
 	},
-	"a note collapses under an older write": func(p *Params) bool {
+	"hint collapses into a dirty flag while an older write is in flight": func(p *Params) bool {
 		return p.Duplication >= 1 && p.Config.TableBudget < 1000 && hasSmallLanes(p)
 	},
-	"all disks hang, and more is written than may wait": func(p *Params) bool {
+	"writes exceed the buffer while all replicas' disks hang": func(p *Params) bool {
 		return p.Config.BufferCap <= 5000 && p.Config.MaxValue >= 2*p.Config.BufferCap
 	},
-	"who holds what another is owed is wiped, and the router dies": func(p *Params) bool {
+	"router crash, then the only replica with a hinted record is wiped": func(p *Params) bool {
 		return p.Duplication >= 1 && p.Config.JournalBudget > 1000
 	},
-	"a copy is paid that has no room":                      func(p *Params) bool { return p.Duplication >= 1 && p.Config.BulkReplayMinHints == 1 },
-	"of one value a copy is damaged, and another one gone": func(p *Params) bool { return p.Duplication >= 1 },
-	"a key is asked for, and paid before all have answered": func(p *Params) bool {
+	"hint replay to a full disk":              func(p *Params) bool { return p.Duplication >= 1 && p.Config.BulkReplayMinHints == 1 },
+	"one replica corrupted and another wiped": func(p *Params) bool { return p.Duplication >= 1 },
+	"hint replay during a read": func(p *Params) bool {
 		return p.Duplication >= 1 && p.Config.JournalBudget <= 500 && p.hasHighLimits()
 	},
-	"a delete is forgotten over a note that a restart brings back": func(p *Params) bool {
+	"tombstone GC while a restart can bring back a stale hint": func(p *Params) bool {
 		return p.Duplication >= 1 && p.Config.JournalBudget <= 500 && p.Config.GCIntervalMillis <= 2000
 	},
-	"who has forgotten a delete is away, and notes collapse": func(p *Params) bool {
+	"hints collapse while the replicas that collected a tombstone are down": func(p *Params) bool {
 		return p.Duplication >= 1 && p.Config.TableBudget <= 1000 && p.Config.GCIntervalMillis <= 2000 && p.hasColocatedKeys()
 	},
-	"a delete is forgotten while an older record is on its way in a page": func(p *Params) bool {
+	"tombstone GC while a resync carries an older record": func(p *Params) bool {
 		return p.Duplication >= 2 && p.Config.GCIntervalMillis+400 <= p.Config.AwayMillis
 	},
-	"the router stands still while answers wait": func(p *Params) bool {
+	"router paused while responses are pending": func(p *Params) bool {
 		// otherwise the silent servers are declared down
 		return p.Config.HeartbeatMillis+2*(p.Config.DeadlineMillis+100) <= p.Config.AwayMillis
 	},

@@ -12,13 +12,13 @@ import (
 
 // collectionScenarios are played between the steps of runs with collections and one router.
 var collectionScenarios = []faultSpec{
-	{"a throng around collections", []faultClass{rowRouter, rowKill, rowPartition}, 4, onCollections(randomEventsOnCollections)},
-	{"a swap reaches one copy, and the router dies", []faultClass{rowRouter, rowPower}, 3, onCollections(unrecordedSwap)},
-	{"a tree changes and moves under the collector", []faultClass{rowDelete}, 3, onCollections(writesDuringCollection)},
-	{"long transactions race writes and flushes", []faultClass{rowClients, rowDelete}, 3, onCollections(racingLongTransactions)},
-	{"a key is watched between a write and its swap", []faultClass{rowClients}, 1, onCollections(watchBeforeSwap)},
-	{"a collection expires, the router dies, and the clock is set back", []faultClass{rowClocks, rowDelete}, 1, onCollections(expiredTree)},
-	{"bits flip in pages", []faultClass{rowTorn}, 1, onCollections(corruptPages)},
+	{"random requests and faults", []faultClass{rowRouter, rowKill, rowPartition}, 4, onCollections(randomEventsOnCollections)},
+	{"router crash leaves a checkpoint's new roots on one replica", []faultClass{rowRouter, rowPower}, 3, onCollections(unrecordedSwap)},
+	{"writes and renames during page garbage collection", []faultClass{rowDelete}, 3, onCollections(writesDuringCollection)},
+	{"long transactions race each other or a flush", []faultClass{rowClients, rowDelete}, 3, onCollections(racingLongTransactions)},
+	{"WATCH between a write and its checkpoint", []faultClass{rowClients}, 1, onCollections(watchBeforeSwap)},
+	{"collection expires, then router crash and clock set back", []faultClass{rowClocks, rowDelete}, 1, onCollections(expiredTree)},
+	{"corrupt pages on one server", []faultClass{rowTorn}, 1, onCollections(corruptPages)},
 }
 
 // One step in collectionScenarioOneIn is followed by a scenario.

@@ -19,7 +19,7 @@ func init() {
 		"xack $k $g $x", "xack $k g * $x", "xpending $k $g",
 	}
 	collectionScenarios = append(collectionScenarios,
-		faultSpec{"consumers wait for entries, and the router dies", []faultClass{rowRouter, rowClients}, 3, onCollections(consumersAcrossRestart)})
+		faultSpec{"router crash with blocked stream consumers", []faultClass{rowRouter, rowClients}, 3, onCollections(consumersAcrossRestart)})
 }
 
 // blockingReads are the statements that are also sent with BLOCK.

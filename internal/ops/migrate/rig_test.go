@@ -1,6 +1,7 @@
 package migrate_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net"
@@ -154,6 +155,7 @@ type redisServer struct {
 	port string
 	args []string
 	cmd  *exec.Cmd
+	log  bytes.Buffer // may be read only while cmd is nil
 }
 
 func startRedis(t *testing.T, settings ...string) *redisServer {
@@ -161,7 +163,11 @@ func startRedis(t *testing.T, settings ...string) *redisServer {
 	r := &redisServer{server: newServer(t, testbed.FreePort().String())}
 	_, r.port, _ = net.SplitHostPort(r.addr)
 	r.args = append([]string{"--bind", "127.0.0.1", "--port", r.port, "--save", "", "--repl-diskless-sync-delay", "0", "--dir", t.TempDir()}, settings...)
-	t.Cleanup(r.kill)
+	t.Cleanup(func() {
+		if r.kill(); t.Failed() {
+			t.Logf("the log of redis-server at %s:\n%s", r.addr, &r.log)
+		}
+	})
 	r.start()
 	return r
 }
@@ -169,6 +175,7 @@ func startRedis(t *testing.T, settings ...string) *redisServer {
 func (r *redisServer) start() {
 	r.t.Helper()
 	cmd := exec.Command(difftest.Need(r.t, "redis-server", "redis-server"), r.args...)
+	cmd.Stdout, cmd.WaitDelay = &r.log, time.Second
 	if err := cmd.Start(); err != nil {
 		r.t.Fatal(err)
 	}

@@ -4,12 +4,8 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"math/rand/v2"
-	"net"
-	"net/netip"
 	"os/exec"
 	"strings"
-	"sync"
 )
 
 // run executes an external command in dir and returns its stdout. On failure, the error includes the end of
@@ -54,23 +50,4 @@ func composeCommand(ctx context.Context) ([]string, error) {
 		return []string{"docker-compose"}, nil
 	}
 	return nil, fmt.Errorf("neither `docker compose` nor `docker-compose` was found: install one of them")
-}
-
-// FreePort picks ports below the kernel's ephemeral range. An outgoing connection could take an ephemeral
-// port before the process listens on it.
-const firstPort, lastPort = 10_000, 32_000
-
-var usedPorts sync.Map // prevents returning a port twice
-
-// FreePort returns an unused loopback address.
-func FreePort() netip.AddrPort {
-	for {
-		port := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), uint16(firstPort+rand.IntN(lastPort-firstPort)))
-		if l, err := net.Listen("tcp4", port.String()); err == nil {
-			l.Close()
-			if _, twice := usedPorts.LoadOrStore(port, true); !twice {
-				return port
-			}
-		}
-	}
 }

@@ -18,6 +18,7 @@ type feed struct {
 	cancel  context.CancelFunc
 	done    chan struct{}
 	changed chan struct{} // signaled when mu or the backlog has changed
+	forked  bool          // the source has begun a snapshot for this feed; only run's goroutine uses it
 	mu      struct {
 		sync.Mutex
 		addr    string

@@ -130,7 +130,12 @@ func (l *replicaLink) run(ctx context.Context) error {
 // receiveSnapshot begins a new history.
 func (l *replicaLink) receiveSnapshot(id string, offset int64) (*history, error) {
 	l.awaitsSnapshot = true
-	l.update(func() { l.mu.id, l.mu.err = "", nil })
+	var cause error // nil if the follower has requested the snapshot, and has said why
+	l.update(func() { cause, l.mu.id, l.mu.err = l.mu.err, "", nil })
+	if l.forked && cause != nil {
+		l.m.cfg.Note(fmt.Sprintf("replication cannot resume, so the source sends a new snapshot: %v", cause))
+	}
+	l.forked = true
 	header, err := l.readLine()
 	if err != nil {
 		return nil, err

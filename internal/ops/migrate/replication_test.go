@@ -144,6 +144,7 @@ func TestLostLinkResumes(t *testing.T) {
 			source.fill(3, "more than the backlog holds", 3000)
 			link.Cut()
 			link.Heal()
+			m.awaitNote("the source sends a new snapshot: ")
 			if m.cutOver(); !strings.HasPrefix(source.syncs(), "sync_full:2 ") {
 				t.Error(source.syncs())
 			}

@@ -40,14 +40,7 @@ func TestSwarm(t *testing.T) {
 	must(t, os.WriteFile(file, []byte(stack), 0o600))
 	must(t, os.WriteFile(key, []byte(strings.Repeat("secret", 5)+"\nrequirepass word\n"), 0o600))
 	must(t, docker("secret", "create", name, key))
-	t.Cleanup(func() {
-		must(t, docker("stack", "rm", name))
-		ctx := context.Background()
-		must(t, testbed.Until(ctx, waitTimeout, "all of the stack is removed", func(context.Context) (bool, string) {
-			err := command(waitTimeout, "sh", "-c", "docker secret rm "+name+" 2>/dev/null; volumes=$(docker volume ls -q -f name="+name+"_); [ -z \"$volumes\" ] || docker volume rm $volumes")
-			return err == nil, fmt.Sprint(err)
-		}))
-	})
+	t.Cleanup(func() { removeStack(t, name) })
 	must(t, docker("stack", "deploy", "--resolve-image", "never", "-c", file, name))
 
 	client := redis.NewClient(&redis.Options{Addr: port.String(), Password: "word"})
@@ -69,6 +62,20 @@ func TestSwarm(t *testing.T) {
 	if plan, err := testbed.Resize(context.Background(), client, "4 PLAN"); err != nil || plan.Left != 512 || plan.Waits != "" {
 		t.Errorf("unexpected plan for a fourth server: %+v, %v", plan, err)
 	}
+}
+
+// removeStack removes a stack, and the secret and volumes with its name. Swarm stops the tasks of a removed
+// service asynchronously, and until then refuses to remove the network and volumes that they use.
+func removeStack(t *testing.T, name string) {
+	retry := func(goal, script string) {
+		must(t, testbed.Until(context.Background(), waitTimeout, goal, func(context.Context) (bool, string) {
+			err := command(waitTimeout, "sh", "-c", script, "sh", name)
+			return err == nil, fmt.Sprint(err)
+		}))
+	}
+	retry("the stack is removed", `docker stack rm "$1"`)
+	retry("the volumes are removed", `docker secret rm "$1" 2>/dev/null
+		volumes=$(docker volume ls -q -f name="$1_"); [ -z "$volumes" ] || docker volume rm $volumes`)
 }
 
 // updateStack raises the memory limits with swarm-update.sh while router 1, whose port is published, leads.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distributedstorage/ds/internal/test/bench/targets"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // describeMachine describes the CPUs and kernel, and warns if the directory is on tmpfs.
@@ -65,7 +66,7 @@ func idleTime(stat []byte) (time.Duration, error) {
 	if _, err := fmt.Sscanf(string(stat), "cpu %d %d %d %d %d", &user, &nice, &system, &idle, &waiting); err != nil {
 		return 0, fmt.Errorf("/proc/stat: %w", err)
 	}
-	return time.Duration(idle+waiting) * targets.Tick, nil
+	return time.Duration(idle+waiting) * testbed.Tick, nil
 }
 
 // others returns the share of CPU time since an earlier sample that neither the target nor its clients

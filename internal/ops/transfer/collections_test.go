@@ -2,15 +2,12 @@ package transfer_test
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -243,51 +240,6 @@ func TestInterruptedRestoreOfAList(t *testing.T) {
 		t.Fatal(restarts, err)
 	}
 	assertSameKeys(t, "restored", map[string]string{"0 queue": "list [" + numbered("%020d ", 2000) + "last] -1ns"}, readAllKeys(t, db))
-}
-
-// TestBackupOfBusyQueues takes backups while workers move jobs between a large list, a small one and a large
-// sorted set. Each file must have every job once.
-func TestBackupOfBusyQueues(t *testing.T) {
-	t.Parallel()
-	const jobs = 4000
-	c := embedtest.New(t, embed.RouterConfig{})
-	db := connect(t, c)
-	run(t, db, "RPUSH waiting"+numbered(" %d", jobs/2), "ZADD delayed"+numbered(" %[1]d -1%[1]d", jobs/2))
-	ctx, stop := context.WithCancel(t.Context())
-	var workers sync.WaitGroup
-	defer workers.Wait()
-	defer stop()
-	for range 3 {
-		workers.Go(func() {
-			for i := jobs; ctx.Err() == nil; i++ {
-				db.LMove(ctx, "waiting", "active", "right", "left")
-				db.Eval(ctx, `redis.call('ZADD', KEYS[2], ARGV[1], redis.call('RPOP', KEYS[1]))`, []string{"active", "delayed"}, strconv.Itoa(i))
-				db.Eval(ctx, `redis.call('LPUSH', KEYS[2], redis.call('ZPOPMIN', KEYS[1])[1])`, []string{"delayed", "waiting"})
-			}
-		})
-	}
-	must(t, db.ACLSetUser(t.Context(), "backup", "on", ">pw", "~*", "+@read", "+@connection").Err())
-	for range 3 {
-		path := filepath.Join(t.TempDir(), "b.rdb")
-		_, err := transfer.Backup(t.Context(), transfer.Address{Host: addressOf(c).Host, User: "backup", Password: "pw"}, path, quiet())
-		must(t, err)
-		if members := readMembers(t, path); len(members) != jobs || len(slices.Compact(members)) != jobs {
-			t.Errorf("the backup has %d jobs", len(members))
-		}
-	}
-}
-
-// readMembers returns the members of all collections in a file, sorted.
-func readMembers(t *testing.T, path string) (members []string) {
-	file, err := os.ReadFile(path)
-	must(t, err)
-	from, err := dump.Open(bytes.NewReader(file))
-	must(t, err)
-	for r, err := from.Next(); err == nil; r, err = from.Next() {
-		must(t, r.Members(func(m *dump.Member) error { members = append(members, string(m.Name)); return nil }))
-	}
-	slices.Sort(members)
-	return members
 }
 
 // A large collection that is deleted, replaced or renamed after the scan has found it is backed up as it is

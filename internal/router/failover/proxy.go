@@ -81,6 +81,7 @@ func (r *Router) routeClient(conn *net.TCPConn, port raftnode.Port) {
 // ends. ctx must have a deadline. The error says why no leader was reached.
 func (r *Router) withLeader(ctx context.Context, local func(*leadership) error, remote func(context.Context, int) error) (err error) {
 	deadline, _ := ctx.Deadline()
+	timeout, lastLeader := time.Until(deadline), -1
 	for {
 		l, leader, changed := r.watchLeader()
 		switch {
@@ -89,7 +90,12 @@ func (r *Router) withLeader(ctx context.Context, local func(*leadership) error, 
 		case leader == r.cfg.Number:
 			err = fmt.Errorf("router %d was elected, but is not serving yet", leader)
 		case leader >= 0:
+			earlier, late := err, time.Until(deadline) < timeout/2
 			if err = r.callLeader(ctx, leader, changed, remote); err != nil {
+				// The deadline interrupted a late retry, whose timeout would hide why the others failed.
+				if late && leader == lastLeader && time.Until(deadline) <= 0 {
+					return earlier
+				}
 				err = fmt.Errorf("router %d is the leader, but this router cannot proxy to it: %w", leader, err)
 			}
 		default:
@@ -98,6 +104,7 @@ func (r *Router) withLeader(ctx context.Context, local func(*leadership) error, 
 		if err == nil {
 			return nil
 		}
+		lastLeader = leader
 		select {
 		case <-changed:
 		case <-time.After(leaderRetryDelay):

@@ -2,6 +2,7 @@ package embed_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -81,14 +83,27 @@ func TestAllConfigErrorsAreReported(t *testing.T) {
 	}
 }
 
+// Another process can take an ephemeral port while the router is stopped, so the test tries up to three
+// routers. A listener that TurnOff leaves open makes all of them fail.
 func TestRestartKeepsAddresses(t *testing.T) {
+	err := restartNewRouter(t)
+	for retries := 0; retries < 2 && errors.Is(err, syscall.EADDRINUSE); retries++ {
+		err = restartNewRouter(t)
+	}
+	check(t, err)
+}
+
+// restartNewRouter starts and stops a router twice, and checks its addresses. It returns the error of Start.
+func restartNewRouter(t *testing.T) error {
 	r := embed.Router(embed.RouterConfig{Data: t.TempDir(), Ops: "127.0.0.1:0"})
 	if r.Running() || r.Healthy() == nil {
 		t.Error("it runs before Start")
 	}
 	var before [3]string
 	for i := range 2 {
-		check(t, r.Start())
+		if err := r.Start(); err != nil {
+			return err
+		}
 		now := [3]string{r.ClientsAddr(), r.ServersAddr(), r.OpsAddr()}
 		if i > 0 && now != before {
 			t.Errorf("it listens at %v, before at %v", now, before)
@@ -106,6 +121,7 @@ func TestRestartKeepsAddresses(t *testing.T) {
 		r.TurnOff()
 		r.TurnOff()
 	}
+	return nil
 }
 
 func TestOtherDatabasesAreRefused(t *testing.T) {

@@ -30,7 +30,8 @@
 //     TestQueueIsDrainedOnAFullDisk
 //   - resizing while servers and routers are killed: TestServersComeAndGo,
 //     TestResizeOutlivesTheLeader, TestLastReleaseIsResized
-//   - a backup, a resize and a leadership transfer while 1,000 workers are blocked: TestThousandBlockedWorkers
+//   - a backup, a resize and a leadership transfer while 1,000 workers are blocked:
+//     TestThousandBlockedWorkers
 //   - corrupt values that no client reads, found by a scrub or before the other replica is dropped:
 //     TestScrubRepairsCorruptFiles, TestDroppedCopyWasTheIntactOne
 //   - torn log, missing file: TestTornLog, TestMissingFile

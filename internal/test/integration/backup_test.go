@@ -13,6 +13,9 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
+// quietTransfer runs a backup or a restore at full speed and without output.
+var quietTransfer = transfer.Options{Fast: true, Progress: func(int64, int64) {}, Note: func(string) {}}
+
 // Backups run continuously during the bank workload, while servers and the router are killed. Every
 // completed backup must be a point-in-time snapshot.
 func TestBackupsWhileAllAreKilled(t *testing.T) {
@@ -59,10 +62,9 @@ func TestBackupsWhileAllAreKilled(t *testing.T) {
 
 		five := embedtest.New(t, embed.RouterConfig{NumberOfServers: 5})
 		to := transfer.Address{Host: five.Router().ClientsAddr()}
-		quiet := transfer.Options{Fast: true, Progress: func(int64, int64) {}, Note: func(string) {}}
-		_, err := transfer.Restore(s.ctx, to, path, false, quiet)
+		_, err := transfer.Restore(s.ctx, to, path, false, quietTransfer)
 		must(t, err)
-		_, err = transfer.Backup(s.ctx, to, path, quiet)
+		_, err = transfer.Backup(s.ctx, to, path, quietTransfer)
 		must(t, err)
 		must(t, testbed.CheckBackup(path))
 	})

@@ -25,10 +25,7 @@ const (
 // arrival. A leadership transfer closes their connections. The test is not parallel, because an
 // overloaded machine could cause an election, which would close them too.
 func TestThousandBlockedWorkers(t *testing.T) {
-	store, err := testbed.NewGroup(binaries, t.TempDir(), timings...)
-	must(t, err)
-	must(t, store.Start(context.Background()))
-	runOn(t, store, func(s *scenario) {
+	runOn(t, startSerialGroup(t), func(s *scenario) {
 		s.stopLoad()
 		leader := s.leader()
 		number := slices.Index(s.Routers, leader)
@@ -43,14 +40,10 @@ func TestThousandBlockedWorkers(t *testing.T) {
 		})
 		t.Logf("the leader uses %v of CPU time a second with the workers, and %v without", with, without)
 
-		quiet := transfer.Options{Fast: true, Progress: func(int64, int64) {}, Note: func(string) {}}
-		_, err := transfer.BackupTo(s.ctx, transfer.Address{Host: address}, io.Discard, quiet)
+		_, err := transfer.BackupTo(s.ctx, transfer.Address{Host: address}, io.Discard, quietTransfer)
 		must(t, err)
 		must(t, s.Grow(4))
-		s.until("the router accepts the resize", func(ctx context.Context) (bool, string) {
-			_, err := testbed.Resize(ctx, s.client, "4")
-			return err == nil, fmt.Sprint(err)
-		})
+		s.requestResize("4")
 		must(t, testbed.WaitRebalanced(s.ctx, s.client, 0, 2*waitTimeout))
 
 		s.serveWorkers(workers)

@@ -94,11 +94,7 @@ func TestLastReleaseRouterAndFirstCollection(t *testing.T) {
 	if !knowsGroups(t) {
 		t.Skip("that release has one router")
 	}
-	t.Parallel()
-	store, err := testbed.NewGroup(binaries, t.TempDir(), timings...)
-	must(t, err)
-	must(t, store.Start(context.Background()))
-	runOn(t, store, func(s *scenario) {
+	runOn(t, startGroup(t), func(s *scenario) {
 		s.moveLead(0)
 		s.restartRouter(2, old.Router, false)
 		s.awaitRefusedCollection("router 2")

@@ -31,6 +31,12 @@ const (
 func startGroup(t *testing.T) *testbed.Processes {
 	t.Helper()
 	t.Parallel()
+	return startSerialGroup(t)
+}
+
+// startSerialGroup is like startGroup, but does not mark the test as parallel.
+func startSerialGroup(t *testing.T) *testbed.Processes {
+	t.Helper()
 	store, err := testbed.NewGroup(binaries, t.TempDir(), timings...)
 	must(t, err)
 	must(t, store.Start(context.Background()))

@@ -10,16 +10,22 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// resize requests a new size and waits for the rebalancing. It calls inject once a tenth of the replicas
-// have moved.
-func (s *scenario) resize(to string, inject func()) {
+// requestResize waits until the router accepts a new size, and returns the number of replicas to move.
+func (s *scenario) requestResize(to string) (moves int64) {
 	s.Helper()
-	var moves int64
 	s.until("the router accepts the resize to "+to, func(ctx context.Context) (bool, string) {
 		size, err := testbed.Resize(ctx, s.client, to)
 		moves = size.Left
 		return err == nil, fmt.Sprint(err)
 	})
+	return moves
+}
+
+// resize requests a new size and waits for the rebalancing. It calls inject once a tenth of the replicas
+// have moved.
+func (s *scenario) resize(to string, inject func()) {
+	s.Helper()
+	moves := s.requestResize(to)
 	must(s.T, testbed.WaitRebalanced(s.ctx, s.client, moves-moves/10, waitTimeout))
 	inject()
 	must(s.T, testbed.WaitRebalanced(s.ctx, s.client, 0, 2*waitTimeout))

@@ -129,9 +129,9 @@ type RouterConfig struct {
 	// Policy is the eviction policy above MaxMemory. Default: NoEviction, which rejects writes.
 	Policy Policy
 
-	// ScriptOperations limits the operations of one Lua script run. Default: 500000.
+	// ScriptOperations limits the operations of one Lua script run. Default: 10000000.
 	ScriptOperations int64
-	// ScriptBytes limits the bytes that one Lua script run may allocate. Default: 32 MiB.
+	// ScriptBytes limits the bytes that one Lua script run may allocate. Default: 128 MiB.
 	ScriptBytes int64
 
 	// Adopt recovers the store from its servers when the journal in Data is lost, belongs to another store,

@@ -15,8 +15,8 @@ import (
 // Limits bounds the operations and memory of one script run.
 type Limits = lua.Limits
 
-// DefaultLimits are the default limits. The operation limit corresponds to at most about 50 ms.
-var DefaultLimits = Limits{Steps: 500_000, Bytes: 32 << 20}
+// DefaultLimits are the default limits. The operation limit corresponds to at most about a second.
+var DefaultLimits = Limits{Steps: 10_000_000, Bytes: 128 << 20}
 
 // Call is one invocation of a script, with its arguments. It implements command.Script.
 type Call struct {

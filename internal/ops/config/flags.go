@@ -50,8 +50,8 @@ type routerFlags struct {
 	Maxmemory       string `default:"0" help:"Limit on the total size of keys and values in the store, not counting replicas, up to 1PiB; 0 = no limit. --maxmemory-policy sets what happens at the limit. For the RAM of a server, see the server's --memory-limit."`
 	MaxmemoryPolicy string `default:"noeviction" help:"Eviction policy at --maxmemory: allkeys-lru, allkeys-lfu, allkeys-random, volatile-lru, volatile-lfu, volatile-random, volatile-ttl, or noeviction, which rejects writes instead."`
 
-	ScriptOperations string `default:"500000" help:"Maximum number of operations in one run of a script, 1000 … 100000000. A script that exceeds it fails with an error and has no effect. A running script blocks all other clients; the default allows about 50ms."`
-	ScriptBytes      string `default:"32MiB" help:"Maximum memory that one run of a script may allocate, 1MiB … 4GiB. A script that exceeds it fails with an error and has no effect."`
+	ScriptOperations string `default:"10000000" help:"Maximum number of operations in one run of a script, 1000 … 100000000. A script that exceeds it fails with an error and has no effect. A running script blocks all other clients; the default allows about 1s."`
+	ScriptBytes      string `default:"128MiB" help:"Maximum memory that one run of a script may allocate, 1MiB … 4GiB. A script that exceeds it fails with an error and has no effect."`
 
 	LargeBudget string `default:"auto" help:"Memory for in-flight values above 32KiB, 1MiB … 64GiB and at least --max-value; auto = 1/4 of the process's memory limit. Half is for requests: when it is used up, the router stops reading from the clients that send large values. The other half is for replies and repairs, which wait until memory is free."`
 

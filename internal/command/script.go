@@ -14,9 +14,22 @@ type Script interface {
 	// DeclaresKeys reports whether every run is certain to access only the declared keys, and to have no
 	// other effect, such as a flush or a message.
 	DeclaresKeys() bool
+	// Kind tells which command kills the program.
+	Kind() ScriptKind
 }
 
-// Store is the view of the data that a script runs against.
+// ScriptKind is the origin of a Script.
+type ScriptKind uint8
+
+// The kinds of scripts.
+const (
+	Builtin  ScriptKind = iota // a command without keys in a transaction; it cannot be killed
+	Eval                       // SCRIPT KILL stops it
+	Function                   // FUNCTION KILL stops it
+)
+
+// Store is the view of the data that a script runs against. Any method may suspend the run while other
+// requests are served, or end it with a panic, which the script must not recover.
 type Store interface {
 	// Do runs a command on the keys in argv. The caller must have checked the arity, and must not modify
 	// argv afterwards. size measures its work, as the bytes of values that it has processed.
@@ -25,6 +38,21 @@ type Store interface {
 	Empty(db kv.DB)
 	// Databases returns the number of databases.
 	Databases() int
-	// Wall returns the wall-clock time in Unix milliseconds. It is constant while a script runs.
-	Wall() int64
+	// Micros returns the wall-clock time in Unix microseconds. Each result exceeds all earlier ones.
+	Micros() int64
+
+	// Work counts operations of the script itself. Call it at least once in a thousand.
+	Work(operations int)
+	// Hold sets the bytes of memory that the script itself may use, and reports whether they were granted. A
+	// reduction always is.
+	Hold(bytes int64) bool
+
+	// List returns about n live keys of the partition of from, in hash order from that position, as entries
+	// for wire.NextEntry. next is the position at which to continue, or 0 at the end of the partition. The
+	// entries include the script's own changes, and are valid until the next call.
+	List(db kv.DB, from kv.Hash, n int) (entries []byte, next kv.Hash)
+	// Count returns the number of live keys in a database, including the script's own changes.
+	Count(db kv.DB) int64
+	// Keyspace returns the key counts of INFO, as entries for wire.NextKeyspace.
+	Keyspace() []byte
 }

@@ -57,6 +57,14 @@ func (c *Call) DeclaresKeys() bool { return c.Script.declaresKeys }
 // Writes reports whether the script may call commands that write.
 func (c *Call) Writes() bool { return !c.ReadOnly && !c.Script.noWrites }
 
+// Kind implements command.Script.
+func (c *Call) Kind() command.ScriptKind {
+	if c.Script.function != "" {
+		return command.Function
+	}
+	return command.Eval
+}
+
 // ExecutedCommand is a command that a script called.
 type ExecutedCommand struct {
 	DB   kv.DB
@@ -82,6 +90,9 @@ func (r Rejected) Cost() int64 { return 0 }
 
 // DeclaresKeys implements command.Script.
 func (r Rejected) DeclaresKeys() bool { return true }
+
+// Kind implements command.Script.
+func (r Rejected) Kind() command.ScriptKind { return command.Builtin }
 
 // execution is the state of one run of a Call.
 type execution struct {

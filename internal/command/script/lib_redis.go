@@ -297,8 +297,8 @@ var keylessCommands = map[string]*keylessCommand{
 	}},
 	"time": {1, 1, false, func(r *execution, _ [][]byte) command.Reply {
 		var both command.Folded
-		ms := r.store.Wall()
-		for _, n := range []int64{ms / 1000, ms % 1000 * 1000} {
+		micros := r.store.Micros()
+		for _, n := range []int64{micros / 1e6, micros % 1e6} {
 			both.Add(command.List, &command.Reply{Kind: command.Bulk, Text: lua.FormatNumber(float64(n))})
 		}
 		return both.Reply

@@ -10,16 +10,21 @@ import (
 )
 
 // counterStore is a fake store that replies to each command with the number of preceding commands.
-type counterStore struct{ calls int64 }
+type counterStore struct {
+	command.Store
+	calls int64
+}
 
 func (s *counterStore) Do(*command.Command, [][]byte, kv.DB) (command.Reply, int) {
 	s.calls++
 	return command.Reply{Kind: command.Int, N: s.calls - 1}, 0
 }
 
-func (s *counterStore) Empty(kv.DB)    {}
-func (s *counterStore) Databases() int { return 16 }
-func (s *counterStore) Wall() int64    { return 1_700_000_000_123 }
+func (s *counterStore) Empty(kv.DB)     {}
+func (s *counterStore) Databases() int  { return 16 }
+func (s *counterStore) Micros() int64   { return 1_700_000_000_123_000 }
+func (s *counterStore) Work(int)        {}
+func (s *counterStore) Hold(int64) bool { return true }
 
 func runScript(t *testing.T, source string) (command.Reply, string) {
 	t.Helper()

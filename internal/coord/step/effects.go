@@ -214,6 +214,9 @@ type Effects struct {
 	// command.Notify if changes have subscribers, plus command.NotifyNew if they need to know whether a key
 	// is new.
 	NotifyFlags command.Flag
+	// BusyMillis is set by the driver too. It is how long a script runs before the requests that wait for it
+	// are refused with BUSY; 0 for never.
+	BusyMillis int64
 	// Limit is also set by the driver before a step.
 	Limit Limit
 	// OutdatedRouters is also set by the driver: the bitmap of the routers whose release has no collections.

@@ -117,6 +117,9 @@ const (
 	// OpScrub reports the progress of the scrub. If Value is not empty, it first starts a pass. The reply
 	// is ReplyScrub: Bytes is an encoded status.Scrub.
 	OpScrub
+	// OpKill stops the running scripts of the command.ScriptKind N, and discards their changes. The reply is
+	// command.Int: the number of scripts that it stopped.
+	OpKill
 	// OpServers reports the state of all servers. The reply is ReplyServers: Bytes is an encoded list of
 	// status.ServerStatus.
 	OpServers

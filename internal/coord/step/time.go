@@ -34,6 +34,8 @@ type Timekeeper struct {
 	Expiry          int64
 	expiryRemainder int64 // nanoseconds not yet added to Expiry
 	WallOffset      int64 // wall clock minus expiry time, in milliseconds
+
+	lastMicros int64 // the latest result of NextMicros, in expiry time
 }
 
 // Advance sets the clocks to a step's time. If the step is more than maxTickDelay past the scheduled tick,
@@ -87,4 +89,11 @@ func (t *Timekeeper) offset() int64 {
 func (t *Timekeeper) ToWall(at int64) int64 {
 	e := command.Env{WallOffset: t.offset()}
 	return e.ToWall(at)
+}
+
+// NextMicros returns the wall-clock time in Unix microseconds. Many scripts run in one step, and rate limiters
+// use their times as unique names, so each result exceeds the last unless the wall clock was set back.
+func (t *Timekeeper) NextMicros() int64 {
+	t.lastMicros = max(t.lastMicros+1, t.Expiry*1000+t.expiryRemainder/1000)
+	return t.lastMicros + t.offset()*1000
 }

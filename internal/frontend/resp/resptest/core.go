@@ -208,7 +208,7 @@ func (c *Core) runStatements(in *step.Input, r *step.Reply) {
 func (c *Core) runStatement(conn step.ConnID, p *step.Statement) command.Reply {
 	if p.Script != nil {
 		c.inScript = true
-		reply, refusal := p.Script.Run(scriptStore{c, conn})
+		reply, refusal := p.Script.Run(scriptStore{c: c, conn: conn})
 		c.inScript = false
 		if refusal != "" {
 			reply = command.Reply{Kind: command.Error, Text: refusal}
@@ -259,6 +259,7 @@ func (f keyFinder) Find(key []byte) *command.Record {
 
 // scriptStore is the core as a script sees it. It implements command.Store.
 type scriptStore struct {
+	command.Store
 	c    *Core
 	conn step.ConnID
 }
@@ -281,7 +282,11 @@ func (s scriptStore) Empty(db kv.DB) { s.c.runStatement(s.conn, &step.Statement{
 
 func (s scriptStore) Databases() int { return databases }
 
-func (s scriptStore) Wall() int64 { return s.c.Now() }
+func (s scriptStore) Micros() int64 { return s.c.Now() * 1000 }
+
+func (s scriptStore) Work(int) {}
+
+func (s scriptStore) Hold(int64) bool { return true }
 
 func (c *Core) listKeys(pl dbPartition, in *step.Input, r *step.Reply) {
 	c.Lists++

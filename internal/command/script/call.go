@@ -15,8 +15,8 @@ import (
 // Limits bounds the operations and memory of one script run.
 type Limits = lua.Limits
 
-// DefaultLimits are the default limits. The operation limit corresponds to at most about a second.
-var DefaultLimits = Limits{Steps: 10_000_000, Bytes: 128 << 20}
+// DefaultLimits sets no limits: the store stops a runaway script by its time and by a shared memory budget.
+var DefaultLimits = Limits{}
 
 // Call is one invocation of a script, with its arguments. It implements command.Script.
 type Call struct {
@@ -114,9 +114,9 @@ const errOOM = "OOM allow-oom flag is not set on the script, can not run it when
 
 // Run implements command.Script.
 func (c *Call) Run(store command.Store) (reply command.Reply, rejection string) {
-	limits := Limits{Steps: addCapped(c.Limits.Steps, c.Script.setup.Steps), Bytes: addCapped(c.Limits.Bytes, c.Script.setup.Bytes)}
+	limits := Limits{Steps: raiseLimit(c.Limits.Steps, c.Script.setup.Steps), Bytes: raiseLimit(c.Limits.Bytes, c.Script.setup.Bytes)}
 	r := &execution{VM: lua.NewVM(limits, c.Seed), call: c, store: store, db: c.DB}
-	r.Host = r
+	r.Host, r.Meter = r, store
 	c.resetResults()
 	r.json.encodeDepth, r.json.decodeDepth = maxJSONDepth, maxJSONDepth
 	if c.ReadOnly && c.Script.function != "" && !c.Script.noWrites {
@@ -141,7 +141,7 @@ func (c *Call) Run(store command.Store) (reply command.Reply, rejection string) 
 			c.Counts.uncountReturnedError(results[0])
 		}
 	})
-	c.cost = limits.Steps - r.Remaining().Steps
+	c.cost = r.Used().Steps
 	if limit != "" {
 		c.resetResults()
 		return command.Reply{}, r.limitError(limit)
@@ -150,7 +150,13 @@ func (c *Call) Run(store command.Store) (reply command.Reply, rejection string) 
 	return reply, ""
 }
 
-func addCapped(a, b int64) int64 { return min(a, math.MaxInt64-b) + b }
+// raiseLimit adds to a limit, if there is one.
+func raiseLimit(limit, by int64) int64 {
+	if limit == 0 {
+		return 0
+	}
+	return min(limit, math.MaxInt64-by) + by
+}
 
 // start runs the script, or the library's program and then the function.
 func (r *execution) start() ([]lua.Value, *lua.Error) {
@@ -178,6 +184,9 @@ func stringsToTable(words []string) *lua.Table {
 }
 
 func (r *execution) limitError(limit string) string {
+	if limit == "budget" {
+		return "ERR the script needs more memory than is available to scripts and transactions (--transaction-budget); nothing was done"
+	}
 	n, setting := r.call.Limits.Steps, "--script-operations"
 	if limit == "bytes" {
 		n, setting = r.call.Limits.Bytes, "--script-bytes"

@@ -37,6 +37,9 @@ var functionFlags = []string{"no-writes", "allow-oom", "allow-stale", "no-cluste
 // errInvalidName is Redis' text for both libraries and functions.
 const errInvalidName = "ERR Library names can only contain letters, numbers, or underscores(_) and must be at least one character long"
 
+// loadLimits bound the run of a library's program when it is loaded.
+var loadLimits = Limits{Steps: 10_000_000, Bytes: 32 << 20}
+
 // CompileLibrary compiles a library and runs its program. text is an error reply, or "". The limits of that
 // run are fixed, so that a stored library loads whatever the settings of a later router are.
 func CompileLibrary(source string) (l *Library, text string) {
@@ -51,7 +54,7 @@ func CompileLibrary(source string) (l *Library, text string) {
 	if err != nil {
 		return nil, "ERR Error compiling function: " + err.Error()
 	}
-	vm := lua.NewVM(DefaultLimits, 0)
+	vm := lua.NewVM(loadLimits, 0)
 	reg := registration{names: map[string]bool{}}
 	var raised *lua.Error
 	switch limit := lua.CatchLimit(func() { raised = reg.run(vm, program) }); {
@@ -62,8 +65,7 @@ func CompileLibrary(source string) (l *Library, text string) {
 	case len(reg.functions) == 0:
 		return nil, "ERR No functions registered"
 	}
-	left := vm.Remaining()
-	l.Functions, l.setup = reg.functions, Limits{Steps: DefaultLimits.Steps - left.Steps, Bytes: DefaultLimits.Bytes - left.Bytes}
+	l.Functions, l.setup = reg.functions, vm.Used()
 	for i := range l.Functions {
 		f := &l.Functions[i]
 		f.script = &Script{

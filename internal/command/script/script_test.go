@@ -32,7 +32,7 @@ func runScript(t *testing.T, source string) (command.Reply, string) {
 	if text != "" {
 		t.Fatal(text)
 	}
-	return (&Call{Script: code, Keys: []string{"k"}, Args: []string{"a", "b"}, Limits: DefaultLimits}).Run(&counterStore{})
+	return (&Call{Script: code, Keys: []string{"k"}, Args: []string{"a", "b"}, Limits: Limits{Steps: 1_000_000, Bytes: 32 << 20}}).Run(&counterStore{})
 }
 
 // TestReplies is a small subset of the cases that internal/test/difftest compares with a real Redis.

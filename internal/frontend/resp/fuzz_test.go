@@ -67,6 +67,7 @@ func FuzzArguments(f *testing.F) {
 		}
 		whole := len(b)
 		limits := DefaultLimits()
+		limits.Script.Steps, limits.Script.Bytes = 500_000, 32<<20
 		p := parser{limits: &limits}
 		p.reset()
 		b = append(b, "PING\r\n"...)

@@ -155,6 +155,7 @@ type heldResponse struct {
 
 func newRig(adjust func(*Limits)) *rig {
 	l := DefaultLimits()
+	l.Script.Steps = 10_000_000
 	if adjust != nil {
 		adjust(&l)
 	}

@@ -9,12 +9,15 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
+// scriptSteps is the limit on the operations of a script in these tests.
+const scriptSteps = 10_000_000
+
 func (s *harness) script(source string, keys []string) step.Statement {
 	code, text := script.Compile([]byte(source))
 	if text != "" {
 		s.t.Fatal(text)
 	}
-	p := step.Statement{Script: &script.Call{Script: code, Keys: keys, Limits: script.DefaultLimits}, DBs: make([]kv.DB, len(keys))}
+	p := step.Statement{Script: &script.Call{Script: code, Keys: keys, Limits: script.Limits{Steps: scriptSteps}}, DBs: make([]kv.DB, len(keys))}
 	for _, k := range keys {
 		p.Keys = append(p.Keys, []byte(k))
 	}
@@ -54,7 +57,7 @@ func TestScriptNeedsMoreKeys(t *testing.T) {
 func TestScriptPastItsLimit(t *testing.T) {
 	s := newHarness(t, nil)
 	s.want("OK", "set a 1")
-	text := fmt.Sprintf("ERR the script exceeded the limit of %d operations (--script-operations); nothing was done", script.DefaultLimits.Steps)
+	text := fmt.Sprintf("ERR the script exceeded the limit of %d operations (--script-operations); nothing was done", scriptSteps)
 	s.want(text, "incr a", "eval a : redis.call('set', KEYS[1], 2) while true do end")
 	s.want("1", "get a")
 	s.requireIdle()

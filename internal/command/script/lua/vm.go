@@ -5,7 +5,15 @@ import (
 	"strconv"
 )
 
-// Limits bounds the resources of one run.
+// Meter is told what a run uses. Its methods may panic to end the run.
+type Meter interface {
+	// Work counts operations.
+	Work(operations int)
+	// Hold sets the bytes that the run may use, and reports whether they were granted.
+	Hold(bytes int64) bool
+}
+
+// Limits bounds the resources of one run. Zero means no limit.
 type Limits struct {
 	Steps int64 // operations
 	Bytes int64 // total bytes allocated, including memory that is no longer in use
@@ -27,11 +35,13 @@ const maxNesting = 40_000
 
 // VM holds the state of one run of a program.
 type VM struct {
-	remaining Limits
-	frame     *frame // the running Lua function
-	nesting   int
-	thrown    *Error   // the error currently propagating to try
-	one       [1]Value // result buffer of One
+	Meter        Meter // may be nil
+	limits, used Limits
+	reported     Limits // to the Meter
+	frame        *frame // the running Lua function
+	nesting      int
+	thrown       *Error   // the error currently propagating to try
+	one          [1]Value // result buffer of One
 
 	// Restricted, if not nil, has the only globals that the program may read, and their values. Their names
 	// must be among the program's globals.
@@ -44,10 +54,10 @@ type VM struct {
 }
 
 // NewVM returns a VM for one run. seed seeds math.random.
-func NewVM(limits Limits, seed uint64) *VM { return &VM{remaining: limits, random: seed} }
+func NewVM(limits Limits, seed uint64) *VM { return &VM{limits: limits, random: seed} }
 
-// Remaining returns the unused part of the limits.
-func (vm *VM) Remaining() Limits { return vm.remaining }
+// Used returns what the run has used.
+func (vm *VM) Used() Limits { return vm.used }
 
 // Error is a runtime error. Value is the raised value, usually a string.
 type Error struct {
@@ -61,16 +71,28 @@ type limitExceeded string
 
 // ChargeSteps counts operations against the limit.
 func (vm *VM) ChargeSteps(steps int) {
-	if vm.remaining.Steps -= int64(steps); vm.remaining.Steps < 0 {
+	if vm.used.Steps += int64(steps); vm.used.Steps > vm.limits.Steps && vm.limits.Steps > 0 {
 		panic(limitExceeded("operations"))
+	}
+	if n := vm.used.Steps - vm.reported.Steps; n >= 1000 && vm.Meter != nil {
+		vm.reported.Steps = vm.used.Steps
+		vm.Meter.Work(int(n))
 	}
 }
 
 // ChargeBytes counts an allocation against the limit. Call it before allocating. It also charges
 // operations, because filling memory takes time.
 func (vm *VM) ChargeBytes(bytes int) {
-	if vm.remaining.Bytes -= int64(bytes); vm.remaining.Bytes < 0 || bytes < 0 {
+	if bytes < 0 || bytes > 1<<50 {
+		bytes = 1 << 50
+	}
+	if vm.used.Bytes += int64(bytes); vm.used.Bytes > vm.limits.Bytes && vm.limits.Bytes > 0 {
 		panic(limitExceeded("bytes"))
+	}
+	if vm.used.Bytes > vm.reported.Bytes && vm.Meter != nil {
+		if vm.reported.Bytes = vm.used.Bytes*5/4 + 16<<10; !vm.Meter.Hold(vm.reported.Bytes) {
+			panic(limitExceeded("budget"))
+		}
 	}
 	vm.ChargeSteps(bytes / 32)
 }
@@ -239,7 +261,7 @@ func (vm *VM) Run(p *Program) (results []Value, err *Error) {
 func (vm *VM) Invoke(fn Value, args ...Value) (results []Value, err *Error) { return vm.try(fn, args) }
 
 // CatchLimit calls do, which may run programs or process their values. If a limit is exceeded, do is
-// aborted and CatchLimit returns the limit's name: "operations" or "bytes".
+// aborted and CatchLimit returns the limit's name: "operations", "bytes", or "budget" if the Meter refused.
 func CatchLimit(do func()) (limit string) {
 	defer func() {
 		switch e := recover().(type) {

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -13,30 +14,60 @@ import (
 
 var write = flag.Bool("write", false, "regenerate docs/settings.md")
 
-const pageHead = `# Settings
+// generatedHead begins the generated part of the page. The text above it is edited in place.
+const generatedHead = `
+## Common settings
 
-Each setting is a flag and an environment variable: ` + "`--max-key` is `DS_MAX_KEY`" + `. Sizes are written as in
-Redis, or with binary units: 1gb and 1GiB are 2^30 bytes, 1g is 10^9. Defaults are in parentheses.
-A process reports all invalid or missing settings at once, and does not start. It warns about any
-` + "`DS_…`" + ` variable that matches no setting.
-
-This page is generated from ` + "`--help`" + ` by ` + "`go test ./internal/ops/config -write`" + `.
+Defaults are in parentheses. The rest of this page is generated from ` + "`--help`" + ` by
+` + "`go test ./internal/ops/config -write`" + `.
 `
+
+// commonFlags are the router's settings that most operators need, and tuningFlags those whose defaults suit
+// most stores. The page lists all others under "Deployment".
+var (
+	commonFlags = strings.Fields(`clients ops data secret-file routers member number-of-servers duplication
+		requirepass-file sentinel maxmemory maxmemory-policy`)
+	tuningFlags = regexp.MustCompile(`^(max|script|slow|scrub|sweep|sync)\b|-(budget|cache|cap)$|` +
+		`^(durability|deadline|heartbeat|away-after|read)$`)
+)
 
 // TestPageOfSettings checks that docs/settings.md matches --help.
 func TestPageOfSettings(t *testing.T) {
 	const path = "../../../docs/settings.md"
-	router, server := flagLines(new(routerFlags)), flagLines(new(serverFlags))
-	server = slices.DeleteFunc(server, func(line string) bool { return slices.Contains(router, line) })
-	page := pageHead + "\n## Router\n\n" + strings.Join(router, "") + "\n## Server\n\nThe server also has the router's `--log` and `--log-level`.\n\n" + strings.Join(server, "")
+	got, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	introduction, _, _ := strings.Cut(string(got), "\n## Common settings\n")
+	page := introduction + formatSettings()
 	if *write {
 		if err := os.WriteFile(path, []byte(page), 0o644); err != nil {
 			t.Fatal(err)
 		}
+	} else if string(got) != page {
+		t.Errorf("%s is not what the flags say: run this test with -write", path)
 	}
-	if got, err := os.ReadFile(path); err != nil || string(got) != page {
-		t.Errorf("%s is not what the flags say (%v): run this test with -write", path, err)
+}
+
+// formatSettings returns the generated part of the page.
+func formatSettings() string {
+	router, server := flagLines(new(routerFlags)), flagLines(new(serverFlags))
+	server = slices.DeleteFunc(server, func(line string) bool { return slices.Contains(router, line) })
+	var common, deployment, tuning string
+	for _, line := range router {
+		switch name, _, _ := strings.Cut(strings.TrimPrefix(line, "- `--"), "`"); {
+		case slices.Contains(commonFlags, name):
+			common += line
+		case tuningFlags.MatchString(name):
+			tuning += line
+		default:
+			deployment += line
+		}
 	}
+	return generatedHead + "\n### Router\n\n" + common +
+		"\n### Server\n\nThe server also has the router's `--log` and `--log-level`.\n\n" + strings.Join(server, "") +
+		"\n## Deployment\n\nThese router settings are for particular setups, and for recovery.\n\n" + deployment +
+		"\n## Tuning\n\nThe defaults of these router settings suit most stores.\n\n" + tuning
 }
 
 // flagLines returns one Markdown line per flag.

@@ -14,7 +14,7 @@ import (
 )
 
 // frame is the unit that members exchange: the length of the rest (4 bytes, little-endian), its kind, and
-// a body. docs/protocol.md describes the kinds.
+// a body. internal/kv/wire/protocol.md describes the kinds.
 type frame struct {
 	kind byte
 	body []byte

@@ -22,7 +22,7 @@ type Block struct {
 var commandPattern = regexp.MustCompile("(?ms)^( *)```sh\n(.*?)^ *```$|`((?:DS_\\w+=\\S+ )?(?:make|go|redis-cli|dsctl|openssl|docker|deploy/\\w+) [^`]+)`")
 
 // runbook matches the pages whose inline commands are run too, because readers must type them.
-var runbook = regexp.MustCompile(`^(README|configuration|tls|high-availability|monitoring|upgrading|maintenance|troubleshooting|recovery|scrub)\.md$`)
+var runbook = regexp.MustCompile(`^(README|settings|security|high-availability|monitoring|upgrading|troubleshooting|recovery)\.md$`)
 
 // pages returns the README, followed by the pages of docs in the order of the README's table of pages.
 // All blocks run on one store, so a page can rely on the state that earlier pages leave.

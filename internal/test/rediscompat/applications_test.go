@@ -57,7 +57,7 @@ const (
 // every acknowledged job must be done.
 //
 // No worker takes jobs while the leader is killed. A pop whose reply is lost with its connection loses the
-// job, as in Redis (docs/job-queues.md).
+// job, as in Redis (docs/collections.md#job-queues).
 func TestApplications(t *testing.T) {
 	installed := installedApplications(t)
 	_, reference := startRedis(t)

@@ -20,7 +20,7 @@ func TestCollapseIsGradual(t *testing.T) {
 	var m runtime.MemStats
 	for n := 0; n < 300_000; n += len(batch) {
 		for i := range batch {
-			batch[i] = step.Input{Kind: step.InRequest, Cmd: command.Set, Conn: 1, Key: fmt.Appendf(nil, "debt:%011d", n+i), Value: value[:100]}
+			batch[i] = step.Input{Kind: step.InRequest, Cmd: command.Set, Conn: 1, Key: fmt.Appendf(nil, "debt:%011d", n+i), Args: command.Args{Value: value[:100]}}
 		}
 		runtime.ReadMemStats(&m)
 		before := m.TotalAlloc

@@ -1,6 +1,7 @@
 package coord
 
 import (
+	"github.com/distributedstorage/ds/internal/coord/rounds"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
@@ -83,7 +84,7 @@ func (c *Core) submitFlush() bool {
 	}
 	in := c.gate.command
 	in.Op, in.DB, in.Statements = step.OpMultiKey, 0, []step.Statement{{DB: in.DB}}
-	c.handleRequest(c.base.Databases.Translate(&in))
+	c.handleRequest(c.base.Databases.Translate(&in), rounds.FromClient)
 	return true
 }
 

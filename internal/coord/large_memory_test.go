@@ -31,7 +31,7 @@ func TestTheNextCoreInherits(t *testing.T) {
 	first.Step(step.Now{}, []step.Input{{Kind: step.InJournalFailed}}, &e)
 	next.Inherit(first.Retire(step.Now{}, &e))
 	next.Start(step.Now{}, &e)
-	next.Step(step.Now{}, []step.Input{{Kind: step.InFreed, N: 1 << 20}}, &e)
+	next.Step(step.Now{}, []step.Input{{Kind: step.InFreed, Args: command.Args{N: 1 << 20}}}, &e)
 	if next.work.Memory.Used != 0 || next.work.Memory.Handed != 0 {
 		t.Errorf("%d bytes are in use, %d of them at clients, want none", next.work.Memory.Used, next.work.Memory.Handed)
 	}

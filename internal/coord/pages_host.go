@@ -5,6 +5,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/pages"
+	"github.com/distributedstorage/ds/internal/coord/rounds"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
@@ -14,13 +15,10 @@ import (
 type pagesHost struct{ c *Core }
 
 func (h pagesHost) SubmitInternal(in *step.Input, done pages.Done) {
-	r := h.c.work.NewRequest(in)
+	r := h.c.work.NewRequest(in, rounds.FromMaintenance)
 	r.Done, r.Conn = done, math.MaxUint64 // no client has this ID
 	if in.Cmd != command.PurgeFields {
 		r.Args.Flags &^= command.Notify | command.NotifyNew
-	}
-	if in.Op == step.OpList {
-		r.Partition, r.Hash = in.Partition, in.Hash
 	}
 	h.c.admission.Enter(r)
 }

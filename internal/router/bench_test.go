@@ -6,6 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
@@ -38,7 +39,7 @@ func startBusy(t *testing.T) (*Router, []step.Input) {
 	conn := r.Attach(discard{})
 	batch := make([]step.Input, 16)
 	for i := range batch {
-		batch[i] = step.Input{Kind: step.InRequest, Conn: conn, Value: []byte("value")}
+		batch[i] = step.Input{Kind: step.InRequest, Conn: conn, Args: command.Args{Value: []byte("value")}}
 	}
 	return r, batch
 }

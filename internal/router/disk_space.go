@@ -5,6 +5,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/router/journal"
 )
@@ -36,7 +37,7 @@ func (r *Router) checkDiskSpace() {
 	}
 	r.warnSlowSync(j.SyncDuration()) // also reports a sync that never returns
 	capacity := r.journalCapacity(j)
-	r.stepFrom(j, []step.Input{{Kind: step.InJournalSpace, N: capacity}})
+	r.stepFrom(j, []step.Input{{Kind: step.InJournalSpace, Args: command.Args{N: capacity}}})
 	r.logDiskFull(capacity)
 }
 

@@ -74,7 +74,7 @@ func await(t *testing.T, what string, holds func() bool) {
 
 func do(t *testing.T, w *syncClient, do *command.Command, key, value, want string) {
 	t.Helper()
-	reply, body := w.do(t, step.Input{Cmd: do, Key: []byte(key), Value: []byte(value)})
+	reply, body := w.do(t, step.Input{Cmd: do, Key: []byte(key), Args: command.Args{Value: []byte(value)}})
 	got := body
 	switch reply.Code {
 	case command.OK:
@@ -111,7 +111,7 @@ func TestJournalFailsAndIsOpenedAgain(t *testing.T) {
 	await(t, "the failure to be recorded", func() bool { return r.journalErr() != nil })
 	wantText(t, r.Healthy(), "the disk is gone", "BUSY", "reopened")
 	do(t, w, command.Get, "k", "", "v")
-	reply, _ := w.do(t, step.Input{Cmd: command.Set, Key: []byte("k"), Value: []byte("refused")})
+	reply, _ := w.do(t, step.Input{Cmd: command.Set, Key: []byte("k"), Args: command.Args{Value: []byte("refused")}})
 	if reply.Fault != fault.NoJournal {
 		t.Errorf("a write is answered %+v", reply)
 	}

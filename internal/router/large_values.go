@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
@@ -57,7 +58,7 @@ func (n *largeValueEvents) signal() {
 // drainTo appends the queued notifications to batch.
 func (n *largeValueEvents) drainTo(batch []step.Input) []step.Input {
 	if bytes := n.freed.Swap(0); bytes > 0 {
-		batch = append(batch, step.Input{Kind: step.InFreed, N: bytes})
+		batch = append(batch, step.Input{Kind: step.InFreed, Args: command.Args{N: bytes}})
 	}
 	n.mu.Lock()
 	batch = append(batch, n.mu.left...)
@@ -86,7 +87,7 @@ func (r *Router) appendLinkProgress(batch []step.Input) []step.Input {
 			direction |= step.ProgressIn
 		}
 		if l.written, l.chunks = taken, chunks; direction != 0 {
-			batch = append(batch, step.Input{Kind: step.InProgress, Link: l.id, N: direction})
+			batch = append(batch, step.Input{Kind: step.InProgress, Link: l.id, Args: command.Args{N: direction}})
 		}
 	}
 	return batch

@@ -212,7 +212,7 @@ func TestRealCoreWritesAndReads(t *testing.T) {
 		t.Error(err)
 	}
 	w := newSyncClient(r)
-	if reply, _ := w.do(t, step.Input{Cmd: command.Set, Key: []byte("k"), Value: []byte("v")}); reply.Code != command.OK {
+	if reply, _ := w.do(t, step.Input{Cmd: command.Set, Key: []byte("k"), Args: command.Args{Value: []byte("v")}}); reply.Code != command.OK {
 		t.Fatalf("set: %+v", reply)
 	}
 	if reply, body := w.do(t, step.Input{Cmd: command.Get, Key: []byte("k")}); reply.Code != command.Bulk || body != "v" {
@@ -231,7 +231,7 @@ func TestRealCoreWritesAndReads(t *testing.T) {
 	if err := r.Healthy(); err != nil {
 		t.Errorf("a router that buffers writes is unhealthy: %v", err)
 	}
-	if reply, _ := w.do(t, step.Input{Cmd: command.Set, Key: []byte("b"), Value: []byte("buffered")}); reply.Code != command.OK {
+	if reply, _ := w.do(t, step.Input{Cmd: command.Set, Key: []byte("b"), Args: command.Args{Value: []byte("buffered")}}); reply.Code != command.OK {
 		t.Fatalf("set while all servers are down: %+v", reply)
 	}
 	r.TurnOff()

@@ -128,7 +128,7 @@ func TestRepliesFindTheirConnection(t *testing.T) {
 	}
 	r.Detach(idGone)
 	request := func(conn step.ConnID, value string) step.Input {
-		return step.Input{Kind: step.InRequest, Conn: conn, Value: []byte(value)}
+		return step.Input{Kind: step.InRequest, Conn: conn, Args: command.Args{Value: []byte(value)}}
 	}
 	r.step([]step.Input{request(idA, "1"), request(idB, "2"), request(idGone, "3"), request(idA, "4")})
 	if got := strings.Join(a.replies, " "); got != "1 4" || a.flushes != 1 {

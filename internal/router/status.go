@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
@@ -32,7 +33,7 @@ func (r *Router) queryCore(ctx context.Context, op step.Op, arg ...byte) ([]byte
 	q := query{reply: make(chan queryReply, 1)}
 	conn := r.Attach(q)
 	defer r.Detach(conn)
-	r.step([]step.Input{{Kind: step.InRequest, Op: op, Conn: conn, Value: arg}})
+	r.step([]step.Input{{Kind: step.InRequest, Op: op, Conn: conn, Args: command.Args{Value: arg}}})
 	select {
 	case a := <-q.reply:
 		if a.code == step.ReplyFault {

@@ -364,7 +364,7 @@ func (c *EarlyCorrection) repairKey(db kv.DB, hash kv.Hash, key []byte, from pee
 func (c *EarlyCorrection) RepairCorrupt(db kv.DB, hash kv.Hash, key []byte, from peers.From, corrupt reqtable.Copies) {
 	r := c.Work.Requests.Alloc()
 	r.Corrupt = corrupt
-	r.Op, r.DB, r.Hash, r.Partition, r.For = step.OpCommand, db, hash, hash.Partition(), from
+	r.Origin, r.DB, r.Hash, r.Partition, r.For = rounds.FromRepair, db, hash, hash.Partition(), from
 	r.Key = append(r.Key[:0], key...)
 	c.Rounds.Enqueue(r)
 }

@@ -28,7 +28,7 @@ func (m *Manager) writeAnchor(t *task, id tree.ID, flags command.Flag, growth kv
 		value = binary.AppendUvarint(binary.BigEndian.AppendUint16(value, uint16(key.DB)), uint64(len(key.Name)))
 		value = append(value, key.Name...)
 	}
-	_, k := m.do(t, step.Input{Cmd: command.PutHidden, Flags: flags, N: int64(growth), DB: kv.Anchors, Key: id.Key(), Value: value})
+	_, k := m.do(t, step.Input{Cmd: command.PutHidden, Args: command.Args{Flags: flags, N: int64(growth), Value: value}, DB: kv.Anchors, Key: id.Key()})
 	return withoutEffect(k)
 }
 

@@ -113,7 +113,7 @@ func (m *Manager) writePages(t *task, p *tree.Checkpoint, key Key) (failure faul
 		}
 	}
 	for i := range p.Len() {
-		m.writes.add(step.Input{Cmd: command.PutHidden, N: int64(growth), DB: kv.Pages, Key: p.Page(i).Key(), Value: p.Content(i)}, len(p.Content(i)), done)
+		m.writes.add(step.Input{Cmd: command.PutHidden, Args: command.Args{N: int64(growth), Value: p.Content(i)}, DB: kv.Pages, Key: p.Page(i).Key()}, len(p.Content(i)), done)
 		if p.Held && (i+1)%pagesPerSlice == 0 {
 			m.awaitSlice(t) // or the writes of clients would wait for the sync of megabytes
 		}

@@ -127,7 +127,7 @@ func (m *Manager) listPartition(t *task, db kv.DB, partition kv.Partition, visit
 		return true
 	}
 	for from, more := partition.First(), true; more; {
-		reply, k := m.do(t, step.Input{Op: step.OpList, DB: db, Partition: partition, Hash: from, N: maxWindow})
+		reply, k := m.do(t, step.Input{Op: step.OpList, DB: db, Partition: partition, Hash: from, Args: command.Args{N: maxWindow}})
 		if k != fault.OK {
 			return false
 		}
@@ -172,7 +172,7 @@ func (p *pass) judge(id tree.ID) bool {
 	if found, ok := p.findTree(id, keys); found || !ok {
 		return ok
 	}
-	erased, k := p.do(p.t, step.Input{Cmd: command.EraseAnchor, DB: kv.Anchors, Key: id.Key(), Value: anchor.Bytes})
+	erased, k := p.do(p.t, step.Input{Cmd: command.EraseAnchor, DB: kv.Anchors, Key: id.Key(), Args: command.Args{Value: anchor.Bytes}})
 	if k == fault.OK && erased.N == 1 {
 		p.verdicts[id], p.anyGone = verdict{below: allPages}, true
 	} else if p.thorough { // the tree has moved meanwhile, so the next pass must walk it
@@ -186,7 +186,7 @@ func (p *pass) findTree(id tree.ID, keys []Key) (found, ok bool) {
 	p.pin(id, allPages)
 	defer p.unpin(id, allPages)
 	for _, key := range keys {
-		record, k := p.do(p.t, step.Input{Cmd: command.FindTree, DB: key.DB, Key: key.Name, N: int64(id)})
+		record, k := p.do(p.t, step.Input{Cmd: command.FindTree, DB: key.DB, Key: key.Name, Args: command.Args{N: int64(id)}})
 		switch {
 		case k != fault.OK || !p.mayContinue():
 			return false, false

@@ -64,7 +64,7 @@ func (m *Manager) AddSnapshot(conn step.ConnID, stream *command.Stream) tree.ID 
 
 // ReadSnapshot serves step.OpReadSnapshot.
 func (m *Manager) ReadSnapshot(in *step.Input) {
-	conn, skip, count, once := in.Conn, int(in.N), int(in.M), in.Found
+	conn, skip, count, once := in.Conn, int(in.N), int(in.M), in.CloseAtEnd
 	s := m.snapshots[conn][tree.ID(in.Token)]
 	if s == nil || s.dropped {
 		m.reply(conn, in.Tag, &command.Reply{Kind: command.Error, Text: ErrNoSnapshot}, fault.OK)

@@ -150,7 +150,7 @@ func (c *Work) PrefetchHot(inputs []step.Input) {
 // have no operation.
 func (c *Rounds) serveFromCache(r *Request) bool {
 	way := c.Work.KeyQueues.bucketOf(r.Hash).findWay(fingerprintOf(r.Hash))
-	if way < 0 || r.Cmd == nil || r.Cmd.Writes() || r.Cmd.NoTouch {
+	if way < 0 || !r.runsCommand() || r.Cmd.Writes() || r.Cmd.NoTouch {
 		return false
 	}
 	h := &c.Work.Hot

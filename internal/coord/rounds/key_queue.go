@@ -60,7 +60,7 @@ func (c *Rounds) Init() {
 func (c *Rounds) Enqueue(r *Request) {
 	o := c.Work.ActiveOp(r.DB, r.Hash, r.Key)
 	if o != nil {
-		if r.Txn == nil && (o.endsOvertakable() || c.Work.Waiters.mayOvertake(o, r)) {
+		if r.Origin != FromLock && (o.endsOvertakable() || c.Work.Waiters.mayOvertake(o, r)) {
 			r.overtakable = true
 			c.Work.Stalls.begin(r)
 		}
@@ -81,12 +81,12 @@ func (c *Rounds) Enqueue(r *Request) {
 // transaction's lock gets its own.
 func (c *Rounds) beginRound(o *Op) {
 	r := o.Pending.First
-	if t, index := r.Txn, r.KeyIndex; t != nil {
+	if t, index := r.Txn, r.KeyIndex; r.Origin == FromLock {
 		c.Work.Requests.Release(o.Pending.Pop())
 		c.Txns.lockKey(o, t, index)
 		return
 	}
-	if r.Cmd == nil {
+	if r.Origin == FromRepair {
 		o.Kind, o.For, o.Responses.Corrupt = KindRepair, int32(r.For), r.Corrupt
 		c.Work.Requests.Release(o.Pending.Pop())
 		c.reads.startRead(o)
@@ -155,7 +155,7 @@ func (c *Rounds) runQueued(o *Op, known command.Needs, ran *int) (large bool) {
 	rec, trees := &c.record, c.env.Trees
 	for lent := int64(0); c.nextCommand(o, rec, known); {
 		r := o.Pending.First
-		if r.Cmd == nil || o.Single && rec.Writes > 0 || rec.Writes == 0 && r.Cmd.NeedsOf(&r.Args) > known {
+		if !r.runsCommand() || o.Single && rec.Writes > 0 || rec.Writes == 0 && r.Cmd.NeedsOf(&r.Args) > known {
 			break
 		}
 		if *ran > 0 && (*ran == o.maxCommands || trees.Tired() || r.mustStartRound(rec)) {
@@ -173,10 +173,8 @@ func (c *Rounds) runQueued(o *Op, known command.Needs, ran *int) (large bool) {
 		c.env.Seed, c.env.MayStream = r.seed(), r.mayStream
 		r.Reply = r.Cmd.Run(rec, &r.Args, &c.env)
 		r.Wrote = was.Written(rec)
-		modified := was.Modified(rec) && (was.Live || rec.Live) && r.Done == nil && !trees.Lacks()
-		if modified {
-			c.Work.Watches.Touch(o.DB, o.Hash, o.Key)
-		}
+		modified := was.Modified(rec) && (was.Live || rec.Live) && r.Origin != FromMaintenance && !trees.Lacks()
+		readers := c.Work.reportChange(o, rec, modified)
 		r.recordChange(was, rec)
 		if r.Cmd == command.Watch {
 			if r.Args.N == 1 { // the client's first WATCH since its last transaction
@@ -185,9 +183,8 @@ func (c *Rounds) runQueued(o *Op, known command.Needs, ran *int) (large bool) {
 			c.Work.Watches.Add(r.Conn, o.DB, o.Hash, o.Key, rec)
 		}
 		o.Served.Push(o.Pending.Pop())
-		if *ran++; modified || rec.Regrouped {
-			rec.Regrouped = false
-			c.wakeReadersInRound(o)
+		if *ran++; readers != nil {
+			c.readInRound(o, readers)
 		}
 	}
 	return large
@@ -217,7 +214,7 @@ func (c *Rounds) endRound(o *Op) {
 		case r.Wrote:
 			writesLeft[r.Conn]--
 			c.Work.Reply(r, o.Fault)
-		case o.Fault == fault.Unknown && r.Done == nil && writesLeft[r.Conn] > 0:
+		case o.Fault == fault.Unknown && r.Origin != FromMaintenance && writesLeft[r.Conn] > 0:
 			c.Work.Reply(r, fault.Busy)
 		default:
 			again.Push(r)
@@ -231,12 +228,12 @@ func (c *Rounds) endRound(o *Op) {
 // lack of capacity, blind writes such as SET fail too. A failed journal is not reported as a lack of
 // capacity.
 func (c *Rounds) rejectQueued(o *Op, k fault.Kind) {
-	blind := func(r *Request) bool { return r.Cmd != nil && r.Cmd.NeedsOf(&r.Args) == command.Nothing }
+	blind := func(r *Request) bool { return r.runsCommand() && r.Cmd.NeedsOf(&r.Args) == command.Nothing }
 	noCapacity := !o.Pending.Empty() && blind(o.Pending.First) // a blind write reads only when capacity is short
 	for !o.Pending.Empty() {
 		r, why := o.Pending.First, k
 		switch {
-		case r.Cmd == nil, blind(r) && !noCapacity:
+		case !r.runsCommand(), blind(r) && !noCapacity:
 			return
 		case blind(r) && !c.Hints.Failed:
 			why = fault.NoSpace

@@ -114,7 +114,7 @@ func (c *Work) memoryFor(o *Op) int64 {
 		return made
 	}
 	for r := o.Pending.First; o.Kind == KindRound && r != nil; r = r.Next {
-		if r.Cmd != nil && r.Cmd.ReadModifyWrite() {
+		if r.runsCommand() && r.Cmd.ReadModifyWrite() {
 			made = max(made, n+int64(len(r.Arg)))
 			break
 		}
@@ -150,7 +150,7 @@ func (r *LargeMemory) Lend(n int64) {
 // createdBytes returns the length of the large value that a command creates from a short argument, such as
 // SETRANGE with a high offset, or 0.
 func (c *Work) createdBytes(r *Request) int64 {
-	if r.Cmd == nil {
+	if !r.runsCommand() {
 		return 0
 	}
 	if n := r.Cmd.AllocSize(&r.Args, c.Config.MaxValue); n > wire.LargeValue {

@@ -7,6 +7,21 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
+// reportChange tells the clients that watch or wait for o's key what commands have done to its record.
+// modified means that WATCH notices the change. It returns the stream readers that it has woken, or nil.
+func (c *Work) reportChange(o *Op, rec *command.Record, modified bool) (readers *readerList) {
+	if rec.Writes > 0 {
+		c.Waiters.noteRecord(o, rec)
+	}
+	if modified {
+		c.Watches.Touch(o.DB, o.Hash, o.Key)
+	}
+	if modified || rec.Regrouped {
+		rec.Regrouped, readers = false, c.Waiters.readers.wakeKey(o.DB, o.Key)
+	}
+	return readers
+}
+
 // Notification lists a request's changes to keys. They are published only with the reply, because until
 // then the write is not settled.
 type Notification []keyChange

@@ -1,7 +1,6 @@
 package rounds
 
 import (
-	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
@@ -61,7 +60,7 @@ func (s *Stalls) RecordWait(r *Request) {
 
 // begin stalls r's connection until r has its reply. It ignores queries, and requests without a client.
 func (s *Stalls) begin(r *Request) {
-	if r.stalls || r.Done != nil || r.Txn == nil && (r.Cmd == nil || r.Cmd == command.Evict) {
+	if r.stalls || r.Origin != FromClient || r.Txn == nil && r.Op != step.OpCommand {
 		return
 	}
 	if s.counts == nil {

@@ -126,11 +126,13 @@ func (s *streamReaders) listOf(db kv.DB, key []byte) *readerList {
 	return s.lists[waitKey{db, string(key)}]
 }
 
-// wakeKey counts a change of a key, if it has readers.
-func (s *streamReaders) wakeKey(db kv.DB, key []byte) {
-	if l := s.listOf(db, key); l != nil {
+// wakeKey counts a change of a key, and returns its list, or nil if it has no readers.
+func (s *streamReaders) wakeKey(db kv.DB, key []byte) *readerList {
+	l := s.listOf(db, key)
+	if l != nil {
 		s.wake(l)
 	}
+	return l
 }
 
 // wakeWhere wakes the lists for which f is true, in a deterministic order.
@@ -200,39 +202,28 @@ func (c *Work) newRead(w *Waiter) *Request {
 		p.group.attempts++
 	}
 	p, a := &w.statement, &w.statement.Args[0]
-	in := step.Input{Op: step.OpCommand, Cmd: p.Cmd, DB: p.DBs[0], Key: p.Keys[0], Flags: a.Flags, Value: a.Value}
+	in := step.Input{Op: step.OpCommand, Cmd: p.Cmd, DB: p.DBs[0], Key: p.Keys[0], Args: command.Args{Flags: a.Flags, Value: a.Value}}
 	if len(w.reads) > 1 {
 		in = step.Input{Op: step.OpMultiKey, DB: p.DBs[0], Statements: []step.Statement{*p}}
 	}
 	in.Conn, in.Tag = w.conn, w.tag
-	w.attempt = c.NewRequest(&in)
-	if w.attempt.Waiter = w; len(w.reads) > 1 {
-		w.attempt.Txn = NewTxn(&in, c.Effects.NotifyFlags, c.Config.MaxValue)
-	}
+	w.attempt = c.NewRequest(&in, FromClient)
+	w.attempt.Waiter = w
 	return w.attempt
 }
 
 // startRead starts an attempt of w behind the requests that are queued for its keys. It may end w at once.
 func (c *Rounds) startRead(w *Waiter) {
-	r := c.Work.newRead(w)
-	if r.Txn == nil {
+	if r := c.Work.newRead(w); r.Txn == nil {
 		c.Enqueue(r)
-		return
+	} else {
+		c.Txns.Start(r)
 	}
-	lead := c.Work.Ops.Alloc()
-	lead.Kind, lead.Served = KindTxn, Queue{First: r, Last: r}
-	c.Txns.StartTxn(lead, r.Txn)
 }
 
-// wakeReadersInRound counts a change by a command of o's round. The readers of only that key are its next
-// commands, so an entry and its delivery are one write.
-func (c *Rounds) wakeReadersInRound(o *Op) {
-	s := &c.Work.Waiters.readers
-	l := s.listOf(o.DB, o.Key)
-	if l == nil {
-		return
-	}
-	s.wake(l)
+// readInRound makes the woken readers of only o's key the next commands of its round, so an entry and its
+// delivery are one write.
+func (c *Rounds) readInRound(o *Op, l *readerList) {
 	var attempts Queue
 	for e := l.places.Front(); e != nil && c.Time.MonoMillis >= l.retryAt; e = e.Next() {
 		if p := e.Value.(*readerPlace); p.needsAttempt() && len(p.waiter.reads) == 1 && c.Work.hasRoomForRead(p.waiter) {

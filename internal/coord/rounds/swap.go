@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 )
@@ -13,7 +12,7 @@ import (
 // AnyUses reports whether a client's request in progress may access a database for which match is true.
 func (rs *Requests) AnyUses(match func(kv.DB) bool) (found bool) {
 	rs.Each(func(r *Request) {
-		if found || !r.used || r.Done != nil || r.Op >= step.OpResize || r.Op == step.OpCommand && (r.Cmd == nil || r.Cmd == command.Evict) {
+		if found || !r.used || r.Origin != FromClient || r.Op >= step.OpResize {
 			return
 		}
 		found = match(r.DB) || r.Txn != nil && r.Txn.uses(match) || r.Waiter != nil && slices.ContainsFunc(r.Waiter.statement.DBs, match)

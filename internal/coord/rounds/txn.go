@@ -57,9 +57,20 @@ type lockManager interface {
 // maxTxnBytes limits a transaction's reply, and the values that it creates.
 const maxTxnBytes = 64 << 20
 
-// StartTxn adds a transaction to the queues of all its keys at once.
-func (c *Txns) StartTxn(lead *Op, t *Txn) {
-	t.Lead, lead.Txn, t.Left = lead.ID, t, len(t.Keys)
+// Start begins the transaction of a request.
+func (c *Txns) Start(r *Request) { c.joinQueues(c.newLead(r), r.Txn) }
+
+// newLead returns the operation that replies to a request's transaction.
+func (c *Txns) newLead(r *Request) *Op {
+	lead := c.Work.Ops.Alloc()
+	lead.Kind, lead.Txn, r.Txn.Lead = KindTxn, r.Txn, lead.ID
+	lead.Served.Push(r)
+	return lead
+}
+
+// joinQueues adds a transaction to the queues of all its keys at once.
+func (c *Txns) joinQueues(lead *Op, t *Txn) {
+	t.Lead, t.Left = lead.ID, len(t.Keys)
 	c.assignTicket(t)
 	if t.Left == 0 {
 		c.runTxn(t)

@@ -140,7 +140,7 @@ func (c *Txns) tryJoin(t, next *Txn) bool {
 		return false
 	}
 	r.Reply, r.Notifications = reply, next.Notifications
-	c.touchWatchers(next)
+	c.reportChanges(next)
 	for i := range next.Keys {
 		h := &next.Keys[i]
 		o := c.holder(h)

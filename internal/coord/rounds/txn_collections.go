@@ -49,12 +49,11 @@ func (c *Txns) rerun(t *Txn, lead *Op, trees *tree.Reader, held int) {
 // takeOver turns the first queued command of a round into a transaction with a long run. The round's
 // operation becomes its lock, so the command keeps its place.
 func (c *Txns) takeOver(o *Op) {
-	r, lead := o.Pending.Pop(), c.Work.Ops.Alloc()
+	r := o.Pending.Pop()
 	p := step.Statement{Cmd: r.Cmd, Keys: [][]byte{r.Key}, DBs: []kv.DB{r.DB}, Args: []command.Args{r.Args}}
-	t := NewTxn(&step.Input{Statements: []step.Statement{p}, Shared: true}, r.Args.Flags&(command.Notify|command.NotifyNew), c.Config.MaxValue)
-	t.Lead, t.Left, t.long, t.Keys[0].Op = lead.ID, 1, true, o.ID
-	r.Txn, r.Next = t, nil
-	lead.Kind, lead.Txn, lead.Served = KindTxn, t, Queue{First: r, Last: r}
+	t := newTxn(&step.Input{Statements: []step.Statement{p}, Shared: true}, r.Args.Flags&(command.Notify|command.NotifyNew), c.Config.MaxValue)
+	r.Txn, t.Left, t.long, t.Keys[0].Op = t, 1, true, o.ID
+	c.newLead(r)
 	o.Kind, o.Txn, o.KeyIndex, o.pages = KindLocked, t, 0, pageWaits{}
 	c.keyReady(o)
 }

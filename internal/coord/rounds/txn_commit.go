@@ -30,20 +30,13 @@ func (c *Txns) reserveCapacity(t *Txn) fault.Kind {
 	return fault.OK
 }
 
-// touchWatchers invalidates the watches on keys that t wrote, even if their values end up unchanged.
-// It also wakes their stream readers.
-func (c *Txns) touchWatchers(t *Txn) {
-	if c.request(t).Cmd == command.PurgeFields {
-		return // clients saw those fields go when they expired
-	}
+// reportChanges reports the keys that t wrote, even if their values end up unchanged. WATCH ignores a purge,
+// because clients saw those fields go when they expired.
+func (c *Txns) reportChanges(t *Txn) {
+	visible := c.request(t).Origin != FromMaintenance
 	for i := range t.Keys {
 		h := &t.Keys[i]
-		if h.Undone || h.Record.Modified() {
-			c.Work.Watches.Touch(h.DB, h.Hash, h.Key)
-		}
-		if h.Record.Modified() || h.Record.Regrouped {
-			c.Work.Waiters.readers.wakeKey(h.DB, h.Key)
-		}
+		c.Work.reportChange(c.holder(h), &h.Record, visible && (h.Undone || h.Record.Modified()))
 	}
 }
 
@@ -59,7 +52,7 @@ func (c *Txns) commit(t *Txn, lead *Op) {
 		c.rounds.fail(lead, k)
 		return
 	}
-	c.touchWatchers(t)
+	c.reportChanges(t)
 	c.buildBatch(t)
 	var writes []*Op
 	for i := range t.Keys {
@@ -70,7 +63,6 @@ func (c *Txns) commit(t *Txn, lead *Op) {
 			o.NewValue = Retain(o.NewValue, rec.StoredValue(), true)
 			o.Head, o.Value = rec.Head(), o.NewValue
 			c.Work.beforeWrite(o, t)
-			c.Work.Waiters.noteRecord(o, rec)
 			c.Effects.ExpiredFields += rec.Purged
 			writes = append(writes, o)
 		}

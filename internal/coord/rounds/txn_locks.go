@@ -82,7 +82,7 @@ func (c *Txns) countReadyKey(t *Txn) {
 // newLockRequest returns a request for the key t.Keys[index].
 func (c *Txns) newLockRequest(t *Txn, index int) *Request {
 	h, r := &t.Keys[index], c.Work.Requests.Alloc()
-	r.Op, r.DB, r.Hash, r.Partition = step.OpCommand, h.DB, h.Hash, h.Hash.Partition()
+	r.Origin, r.DB, r.Hash, r.Partition = FromLock, h.DB, h.Hash, h.Hash.Partition()
 	r.Key = append(r.Key[:0], h.Key...)
 	r.Txn, r.KeyIndex, r.overtakable = t, int32(index), t.ticket != 0
 	return r
@@ -143,5 +143,5 @@ func (c *Txns) restart(t *Txn, lead *Op) {
 	for i := range t.Keys {
 		t.Keys[i].Record, t.Keys[i].borrowed = command.Record{}, false
 	}
-	c.StartTxn(lead, t)
+	c.joinQueues(lead, t)
 }

@@ -83,10 +83,10 @@ type LockedKey struct {
 	borrowed   bool // Record is a fork of the lender's, which holds the lock
 }
 
-// NewTxn creates a transaction from a client request. It copies the input, which is valid only during the
+// newTxn creates a transaction from a client request. It copies the input, which is valid only during the
 // call. notifyFlags is Effects.NotifyFlags.
-func NewTxn(in *step.Input, notifyFlags command.Flag, maxValue int64) *Txn {
-	t := &Txn{Lead: noOp, Watched: in.Found, Statements: make([]Statement, len(in.Statements)), maxValue: maxValue, notifyFlags: notifyFlags}
+func newTxn(in *step.Input, notifyFlags command.Flag, maxValue int64) *Txn {
+	t := &Txn{Lead: noOp, Watched: in.Watched, Statements: make([]Statement, len(in.Statements)), maxValue: maxValue, notifyFlags: notifyFlags}
 	if slices.ContainsFunc(in.Statements, func(p step.Statement) bool { return p.Script != nil || p.FindsKeys }) {
 		t.needs = command.Value // a script's accesses are unpredictable
 	}

@@ -206,13 +206,10 @@ func (c *Rounds) nextCommand(o *Op, rec *command.Record, known command.Needs) bo
 	}
 	switch p, ready := l.next(); {
 	case !ready:
-	case !p.waiter.blocked && first != nil && (first.Cmd != command.Probe || uint64(first.N) < p.waiter.arrival):
+	case !p.waiter.blocked && first != nil && (first.Cmd != command.Probe || uint64(first.Args.N) < p.waiter.arrival):
 		// A new waiter does not pass the requests that may have arrived before it.
 	case !p.waiter.moves():
-		r := c.Work.newAttempt(p, &step.Input{
-			Op: step.OpCommand, Cmd: p.waiter.command(), DB: o.DB, Key: o.Key,
-			Flags: p.args.Flags, N: p.args.N, M: p.args.M, Value: p.args.Value,
-		})
+		r := c.Work.newAttempt(p, &step.Input{Op: step.OpCommand, Cmd: p.waiter.command(), DB: o.DB, Key: o.Key, Args: *p.args})
 		o.Pending.prepend(Queue{First: r, Last: r})
 	case rec.Writes > 0 && first != nil && first.overtakable:
 		return false // the waiter's transaction comes first
@@ -223,7 +220,7 @@ func (c *Rounds) nextCommand(o *Op, rec *command.Record, known command.Needs) bo
 // mayOvertake reports whether a waiter's transaction may have to pass r, which joins o's queue.
 func (s *Waiters) mayOvertake(o *Op, r *Request) bool {
 	l := s.listOf(o)
-	return l != nil && l.movers > 0 && r.Cmd != nil && r.Done == nil && !r.Cmd.Grows()
+	return l != nil && l.movers > 0 && r.Origin <= FromEviction && !r.Cmd.Grows()
 }
 
 // newAttempt returns the request with which a waiter tries to take from the key of one of its places.
@@ -231,7 +228,7 @@ func (c *Work) newAttempt(p *place, in *step.Input) *Request {
 	w := p.waiter
 	c.Waiters.leavePlaces(w)
 	in.Conn, in.Tag = w.conn, w.tag
-	w.attempt, w.from = c.NewRequest(in), p.list
+	w.attempt, w.from = c.NewRequest(in, FromClient), p.list
 	w.attempt.Waiter = w
 	return w.attempt
 }
@@ -305,7 +302,7 @@ func (c *Rounds) probe(l *waitList, urgent bool) {
 	if l.probing || o != nil && o.New && o.Head.Kind != kv.Live {
 		return // the end of the operation changes the list again
 	}
-	r := c.Work.NewRequest(&step.Input{Op: step.OpCommand, Cmd: command.Probe, DB: l.key.db, Key: key, N: int64(c.Work.Waiters.arrivals)})
+	r := c.Work.NewRequest(&step.Input{Op: step.OpCommand, Cmd: command.Probe, DB: l.key.db, Key: key, Args: command.Args{N: int64(c.Work.Waiters.arrivals)}}, FromMaintenance)
 	r.Args.Flags, l.probing = 0, true
 	r.Done = func(_ *command.Reply, k fault.Kind) {
 		if l.probing = false; k != fault.OK {
@@ -325,12 +322,9 @@ func (c *Rounds) startMove(p *place) {
 	w := p.waiter
 	in := step.Input{Op: step.OpMultiKey, DB: p.list.key.db, Statements: []step.Statement{w.statement}}
 	r := c.Work.newAttempt(p, &in)
-	t := NewTxn(&in, c.Effects.NotifyFlags, c.Config.MaxValue)
-	r.Txn = t
+	t := r.Txn
 	p.list.moving++
-	lead := c.Work.Ops.Alloc()
-	lead.Kind, lead.Served = KindTxn, Queue{First: r, Last: r}
-	c.Txns.StartTxn(lead, t)
+	c.Txns.Start(r)
 	for i := 0; w.blocked && i < len(t.Keys); i++ {
 		if o := c.Txns.holder(&t.Keys[i]); o != nil && o.New && !o.Pending.Empty() && o.Pending.Last.Txn == t {
 			o.Pending.promoteLast()

@@ -106,7 +106,7 @@ func (c *Admission) mustWait(r *rounds.Request) bool {
 		return c.blockReason() != fault.OK
 	case r.Op == step.OpWhy:
 		return false
-	case r.Done != nil && r.DB.Hidden():
+	case r.Origin == rounds.FromMaintenance && r.DB.Hidden():
 		// A move waits for the commands in progress, and those may wait for this page.
 		return c.blocked.Has(r.Partition) && (!c.held.Has(r.Partition) || c.blockReason() != fault.OK)
 	case r.Waiter != nil:
@@ -216,9 +216,7 @@ func (c *Admission) start(r *rounds.Request) {
 		c.Queries.Start(r)
 		return
 	}
-	o := c.Work.Ops.Alloc()
-	o.Kind, o.Served = rounds.KindTxn, rounds.Queue{First: r, Last: r}
-	c.Rounds.Txns.StartTxn(o, r.Txn)
+	c.Rounds.Txns.Start(r)
 }
 
 // TickDoubt fails the finished requests that are held back by a peers.Doubt, if no server has responded

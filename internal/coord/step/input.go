@@ -74,8 +74,7 @@ type Op uint8
 
 // Request types. Those from OpServers on are served even while the router is fenced.
 const (
-	// OpCommand runs Cmd on Key, with the arguments Flags, N, M, Value and Refusal. The reply is the
-	// command's.
+	// OpCommand runs Cmd on Key, with Args. The reply is the command's.
 	OpCommand Op = iota
 	// OpList lists the live keys of DB in one partition: Partition, Hash (the start), N (the number of keys
 	// wanted; the reply may have fewer). Keys with the same hash are never split between replies. The reply
@@ -89,8 +88,8 @@ const (
 	// OpMultiKey runs one multi-key command, the only element of Statements, atomically. The reply is the
 	// command's.
 	OpMultiKey
-	// OpExec runs Statements as a transaction. The reply is command.Array. Found is set if the client
-	// watches keys. If one of them has changed, nothing runs and the reply is command.Nil.
+	// OpExec runs Statements as a transaction. The reply is command.Array. If a key that the client
+	// watches has changed, nothing runs and the reply is command.Nil.
 	OpExec
 	// OpBlocking runs one blocking command, the only element of Statements, and waits until it has a result.
 	// The reply is the command's, or command.NilArray after its timeout. The connection must have no other
@@ -104,8 +103,7 @@ const (
 	// the set of partitions that were not counted.
 	OpCount
 	// OpReadSnapshot reads the connection's snapshot Token: at most M items, after skipping N. The reply has
-	// the snapshot's kind, and may have fewer items. A snapshot allows one read at a time. If Found is set,
-	// it closes after its last item or an error.
+	// the snapshot's kind, and may have fewer items. A snapshot allows one read at a time.
 	OpReadSnapshot
 	// OpDropSnapshot closes the snapshot Token. The reply is command.OK.
 	OpDropSnapshot
@@ -137,11 +135,15 @@ const (
 
 // Input is one input of a step. Its byte slices are valid only during Step.
 type Input struct {
-	Kind  InputKind
-	Op    Op
-	Cmd   *command.Command // for OpCommand
-	Flags command.Flag
-	Found bool // see InJournalRow and OpExec
+	Kind InputKind
+	Op   Op
+	Cmd  *command.Command // for OpCommand
+	// Args holds the arguments of Cmd. Other inputs have their operands in N, M and Value.
+	command.Args
+
+	Found      bool // InJournalRow: the row exists
+	Watched    bool // OpExec: the client watches keys
+	CloseAtEnd bool // OpReadSnapshot: the snapshot closes after its last item or an error
 	// Shared means that Value (InRequest) or Bytes (InJournalRow) is immutable, so the core may retain it
 	// after the call without copying.
 	Shared bool
@@ -158,10 +160,7 @@ type Input struct {
 	Token      uint64
 	Seq        uint64
 	Hash       kv.Hash
-	N, M       int64
-	Refusal    string
 	Key        []byte
-	Value      []byte
 	Bytes      []byte
 	Statements []Statement
 }

@@ -62,8 +62,8 @@ func (h *keyHandler) execute(c *call) {
 
 // submitOnKey submits a parsed single-key command.
 func (h *keyHandler) submitOnKey(c *call, key []byte) {
-	in, a := c.submit(step.OpCommand, key), &h.args
-	in.Cmd, in.Flags, in.N, in.M, in.Value, in.Refusal = c.spec.keyCommand, a.Flags, a.N, a.M, a.Value, a.DeferredError
+	in := c.submit(step.OpCommand, key)
+	in.Cmd, in.Args = c.spec.keyCommand, h.args
 	in.MayStream = !c.replies.at(c.requests.seq).suppress
 }
 

@@ -106,7 +106,7 @@ func (m *migration) sendRequests(w *requestWriter) {
 		m.target.Send(w.tag(0), m.nextTargetCommand())
 	case migrateDelete:
 		in := w.add(0, step.OpExec, nil)
-		in.Statements, in.Found = statement(command.Del, command.Args{}), true
+		in.Statements, in.Watched = statement(command.Del, command.Args{}), true
 	}
 }
 

@@ -48,7 +48,7 @@ func (s *Session) RequestSlice(in []step.Input) []step.Input {
 	st.requested = true
 	return append(in, step.Input{
 		Kind: step.InRequest, Op: step.OpReadSnapshot, Conn: s.client.id, Tag: s.replies.head << partBits,
-		Token: st.snapshot, N: st.sent, M: math.MaxInt32, Found: true,
+		Token: st.snapshot, Args: command.Args{N: st.sent, M: math.MaxInt32}, CloseAtEnd: true,
 	})
 }
 

@@ -186,7 +186,7 @@ func (h *transactionHandler) exec(c *call) {
 	c.size += m.bytes
 	c.reserveAtomic(nil, m.commands)
 	in := c.requests.add(0, step.OpExec, nil)
-	in.Statements, in.Found = parts, m.watching
+	in.Statements, in.Watched = parts, m.watching
 	if m.swaps() && m.commands[0].denial == "" {
 		if a, b, text := parseSwap(m.commands[0].argv, c.client.limits.Databases); text == "" {
 			in.Op, in.DB, in.N = step.OpSwap, a, b

@@ -156,7 +156,7 @@ func TestReadDoesNotSeeALaterWriteOfItsPipeline(t *testing.T) {
 	s.Router.HoldSync = true
 	for _, cmd := range []*command.Command{command.Get, command.IncrBy} {
 		s.tag++
-		s.Router.Step(step.Input{Kind: step.InRequest, Op: step.OpCommand, Conn: s.conn, Tag: s.tag, Cmd: cmd, Key: []byte("k"), N: 1})
+		s.Router.Step(step.Input{Kind: step.InRequest, Op: step.OpCommand, Conn: s.conn, Tag: s.tag, Cmd: cmd, Key: []byte("k"), Args: command.Args{N: 1}})
 	}
 	s.Settle()
 	s.PauseRouter(2 * s.Config.AwayMillis) // the router may have been replaced, and no server tells it otherwise

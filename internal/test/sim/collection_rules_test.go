@@ -61,7 +61,7 @@ func TestPlantedCollectionRules(t *testing.T) {
 func commandInput(line string) step.Input {
 	s := parseStatement(line)
 	a := &s.Args[0]
-	return step.Input{Kind: step.InRequest, Conn: 1, Tag: 1, Cmd: s.Cmd, Key: s.Keys[0], Flags: a.Flags, N: a.N, Value: a.Value}
+	return step.Input{Kind: step.InRequest, Conn: 1, Tag: 1, Cmd: s.Cmd, Key: s.Keys[0], Args: command.Args{Flags: a.Flags, N: a.N, Value: a.Value}}
 }
 
 // do runs a command on one key. Its reply is a fault if it takes over five seconds.
@@ -97,7 +97,7 @@ func watchAroundVoidRun() error {
 			panic("no page was missing")
 		}
 		x.reply = nil
-		x.Router.Step(step.Input{Kind: step.InRequest, Op: step.OpExec, Conn: 1, Tag: 1, Found: true, Statements: []step.Statement{parseStatement("hlen hash")}})
+		x.Router.Step(step.Input{Kind: step.InRequest, Op: step.OpExec, Conn: 1, Tag: 1, Watched: true, Statements: []step.Statement{parseStatement("hlen hash")}})
 		if x.awaitReply().Code != command.Array {
 			return fmt.Errorf("EXEC is aborted after %s", pipeline)
 		}

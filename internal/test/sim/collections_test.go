@@ -146,7 +146,7 @@ func TestReplicaIsWipedDuringPageWait(t *testing.T) {
 	x.Pass(1000)
 	s := parseStatement("lindex list 50")
 	x.reply = nil
-	x.Router.Step(step.Input{Kind: step.InRequest, Conn: 1, Tag: 1, Cmd: s.Cmd, Key: s.Keys[0], Value: s.Args[0].Value})
+	x.Router.Step(step.Input{Kind: step.InRequest, Conn: 1, Tag: 1, Cmd: s.Cmd, Key: s.Keys[0], Args: command.Args{Value: s.Args[0].Value}})
 	var asked *Server
 	x.OnRecord = func(n placement.Server, _ *wire.Frame) {
 		asked = cmp.Or(asked, x.Servers[n])

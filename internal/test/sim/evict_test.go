@@ -15,7 +15,7 @@ import (
 func (s *harness) runCommand(do *command.Command, key string, value []byte, a command.Args) bool {
 	s.tag++
 	s.Router.Step(step.Input{
-		Kind: step.InRequest, Op: step.OpCommand, Cmd: do, Conn: 1, Tag: s.tag, Key: []byte(key), Value: value, Flags: a.Flags, N: a.N,
+		Kind: step.InRequest, Op: step.OpCommand, Cmd: do, Conn: 1, Tag: s.tag, Key: []byte(key), Args: command.Args{Value: value, Flags: a.Flags, N: a.N},
 	})
 	s.Settle()
 	return s.answers[s.tag] != "nil"
@@ -107,7 +107,7 @@ func TestEvictionAmidWrites(t *testing.T) {
 	write := func() {
 		if sent++; sent <= writes {
 			s.Router.queue = append(s.Router.queue, step.Input{
-				Kind: step.InRequest, Cmd: command.Set, Conn: 1, Tag: uint64(sent), Key: fmt.Appendf(nil, "key:%06d", sent), Value: make([]byte, 90),
+				Kind: step.InRequest, Cmd: command.Set, Conn: 1, Tag: uint64(sent), Key: fmt.Appendf(nil, "key:%06d", sent), Args: command.Args{Value: make([]byte, 90)},
 			})
 		}
 	}

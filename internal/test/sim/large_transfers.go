@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
@@ -22,7 +23,7 @@ func (t *Transfers) recordSent(_ uint64, chunks int) {
 func (w *World) appendProgress(in []step.Input) []step.Input {
 	for _, s := range w.Servers {
 		if s.out.madeProgress() && s.link != 0 && !s.orphan && s.router == w.Router {
-			in = append(in, step.Input{Kind: step.InProgress, Link: s.link, N: step.ProgressIn})
+			in = append(in, step.Input{Kind: step.InProgress, Link: s.link, Args: command.Args{N: step.ProgressIn}})
 		}
 	}
 	return in

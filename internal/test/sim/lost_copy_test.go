@@ -16,7 +16,7 @@ func TestOnlyReplicaIsWipedBeforeTheReply(t *testing.T) {
 	s := newHarness(t, func(c *step.Config) { c.Geometry = placement.New(1, 0, 4) })
 	server := s.Servers[0]
 	send := func(cmd *command.Command, value []byte) uint64 {
-		return s.submit(step.Input{Op: step.OpCommand, Cmd: cmd, Key: []byte("k"), Value: value})
+		return s.submit(step.Input{Op: step.OpCommand, Cmd: cmd, Key: []byte("k"), Args: command.Args{Value: value}})
 	}
 	write := send(command.Set, []byte("v"))
 	server.ReceiveSome(100)

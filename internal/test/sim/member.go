@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord"
 	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/coord/sessions"
@@ -114,7 +115,7 @@ func (m *member) tick() {
 func (m *member) reportFreeSpace() {
 	if budget := m.raft.FreeBytes(); budget != m.reportedFreeBytes {
 		m.reportedFreeBytes = budget
-		m.group.World.As(m.r, func() { m.r.Step(step.Input{Kind: step.InJournalSpace, N: budget}) })
+		m.group.World.As(m.r, func() { m.r.Step(step.Input{Kind: step.InJournalSpace, Args: command.Args{N: budget}}) })
 	}
 }
 

@@ -90,7 +90,7 @@ func (s *harness) parseStatement(line string) step.Statement {
 // send sends the commands as one step, with EXEC if there are several, and returns the tag.
 func (s *harness) send(watched bool, lines ...string) uint64 {
 	s.tag++
-	in := step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Conn: s.conn, Tag: s.tag, Found: watched}
+	in := step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Conn: s.conn, Tag: s.tag, Watched: watched}
 	if len(lines) > 1 || watched {
 		in.Op = step.OpExec
 	}
@@ -185,7 +185,7 @@ func TestSetRangeRespectsLargeBudget(t *testing.T) {
 		}
 		s.tag++
 		p := s.parseStatement(line)
-		s.Router.Step(step.Input{Kind: step.InRequest, Cmd: p.Cmd, Conn: 1, Tag: s.tag, Key: p.Keys[0], N: p.Args[0].N, Value: p.Args[0].Value})
+		s.Router.Step(step.Input{Kind: step.InRequest, Cmd: p.Cmd, Conn: 1, Tag: s.tag, Key: p.Keys[0], Args: command.Args{N: p.Args[0].N, Value: p.Args[0].Value}})
 		tags = append(tags, s.tag)
 	}
 	s.Settle()

@@ -3,6 +3,7 @@ package sim
 import (
 	"math/bits"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -37,11 +38,11 @@ func (r *Router) MoveAnyReplica(p kv.Partition, roll int) {
 // Resize sends DS RESIZE. The reply has the tag.
 func (r *Router) Resize(tag uint64, w status.Resize) {
 	r.w.Printf("* resize %+v", w)
-	r.Step(step.Input{Kind: step.InRequest, Op: step.OpResize, Tag: tag, Value: status.AppendResize(nil, w)})
+	r.Step(step.Input{Kind: step.InRequest, Op: step.OpResize, Tag: tag, Args: command.Args{Value: status.AppendResize(nil, w)}})
 }
 
 // StartScrub sends DS SCRUB START. The reply has the tag.
 func (r *Router) StartScrub(tag uint64) {
 	r.w.Printf("* scrub")
-	r.Step(step.Input{Kind: step.InRequest, Op: step.OpScrub, Tag: tag, Value: []byte{1}})
+	r.Step(step.Input{Kind: step.InRequest, Op: step.OpScrub, Tag: tag, Args: command.Args{Value: []byte{1}}})
 }

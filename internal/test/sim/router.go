@@ -223,7 +223,7 @@ func (r *Router) applyEffects() {
 		body := e.Bytes[rp.Bytes.From:rp.Bytes.To]
 		if rp.Value != nil {
 			body = rp.Value
-			r.queue = append(r.queue, step.Input{Kind: step.InFreed, N: int64(len(body))})
+			r.queue = append(r.queue, step.Input{Kind: step.InFreed, Args: command.Args{N: int64(len(body))}})
 		}
 		if r.OnReply != nil {
 			r.OnReply(rp, body)

@@ -256,7 +256,7 @@ func value(word string) []byte {
 }
 
 func (s *scenario) request(r *request) {
-	in := step.Input{Kind: step.InRequest, Op: r.op, Cmd: r.do, Conn: 1, DB: r.db, Flags: r.flags, N: r.n}
+	in := step.Input{Kind: step.InRequest, Op: r.op, Cmd: r.do, Conn: 1, DB: r.db, Args: command.Args{Flags: r.flags, N: r.n}}
 	if r.key != "" {
 		in.Key = s.key(r.key, r.db)
 	}
@@ -410,7 +410,7 @@ func (s *scenario) server(args []datadriven.CmdArg) {
 		case "deaf":
 			srv.SetNetworkFaults(NetworkFaults{Until: math.MaxInt64, Lost: 1000}, NetworkFaults{})
 		case "moves":
-			s.w.Router.Step(step.Input{Kind: step.InProgress, Link: srv.link, N: step.ProgressIn | step.ProgressOut})
+			s.w.Router.Step(step.Input{Kind: step.InProgress, Link: srv.link, Args: command.Args{N: step.ProgressIn | step.ProgressOut}})
 		case "pause":
 			srv.Paused = true
 		case "resume":

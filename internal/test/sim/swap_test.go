@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/script"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -33,7 +34,9 @@ func (s *harness) requestIn(db kv.DB, line string) step.Input {
 	return in
 }
 
-func swapRequest(a, b kv.DB) step.Input { return step.Input{Op: step.OpSwap, DB: a, N: int64(b)} }
+func swapRequest(a, b kv.DB) step.Input {
+	return step.Input{Op: step.OpSwap, DB: a, Args: command.Args{N: int64(b)}}
+}
 
 func (s *harness) expect(want string, in step.Input) {
 	s.t.Helper()

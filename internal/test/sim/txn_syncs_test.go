@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -145,7 +146,7 @@ func TestWaitFollowsEarlyReply(t *testing.T) {
 	s.countSyncs("mset a 1 b 1")
 	var reply []byte
 	s.Router.OnReply = func(_ step.Reply, b []byte) { reply = append(reply, b...) }
-	s.Router.Step(step.Input{Kind: step.InRequest, Op: step.OpConverged, N: 1})
+	s.Router.Step(step.Input{Kind: step.InRequest, Op: step.OpConverged, Args: command.Args{N: 1}})
 	if err := s.Router.Audit(); err != nil || reply != nil {
 		t.Fatalf("before the replicas have synced: reply %q, audit: %v", reply, err)
 	}

@@ -18,7 +18,7 @@ func TestWriteOfCrashedRouterBreaksWatch(t *testing.T) {
 			reached, missed := s.Servers[holders[0]], s.Servers[holders[1]]
 			s.want("OK", "set k old")
 			s.Pass(2000)
-			s.submit(step.Input{Op: step.OpCommand, Cmd: write, Key: []byte("k"), Value: []byte("new")})
+			s.submit(step.Input{Op: step.OpCommand, Cmd: write, Key: []byte("k"), Args: command.Args{Value: []byte("new")}})
 			if write == command.Del { // it reads first
 				for _, server := range []*Server{reached, missed} {
 					server.ReceiveSome(100)

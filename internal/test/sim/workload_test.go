@@ -45,9 +45,9 @@ func (g *workload) sendCommand(r *Router) {
 	case n < 9:
 		r.Step(g.record(key, step.Input{Cmd: command.Del}))
 	case n < 16:
-		r.Step(g.record(key, step.Input{Cmd: command.Append, Value: value}))
+		r.Step(g.record(key, step.Input{Cmd: command.Append, Args: command.Args{Value: value}}))
 	default:
-		r.Step(g.record(key, step.Input{Cmd: command.Set, Value: value}))
+		r.Step(g.record(key, step.Input{Cmd: command.Set, Args: command.Args{Value: value}}))
 	}
 }
 
@@ -79,7 +79,7 @@ func (g *workload) addCall(key int, in step.Input) step.Input {
 }
 
 func (g *workload) recordMSet(value []byte) step.Input {
-	set := step.Input{Cmd: command.Set, Value: value}
+	set := step.Input{Cmd: command.Set, Args: command.Args{Value: value}}
 	tag, argv := g.record(0, set).Tag, [][]byte{[]byte("mset"), g.keys[0], value}
 	for key := 1; key < len(g.keys); key++ {
 		argv = append(argv, g.addCall(key, set).Key, value)

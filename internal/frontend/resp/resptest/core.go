@@ -112,7 +112,7 @@ func (c *Core) put(pl dbPartition, key []byte, e entry) {
 
 // runSingleKey runs a command on one key.
 func (c *Core) runSingleKey(pl dbPartition, in *step.Input, r *step.Reply) {
-	args := command.Args{Flags: in.Flags, N: in.N, M: in.M, Value: in.Value, DeferredError: in.Refusal}
+	args := in.Args
 	c.watch(in.Conn, in.Cmd, &args, pl, in.Key)
 	rec := c.loadRecord(pl, in.Key)
 	c.setResponse(r, in.Cmd.Run(rec, &args, c.newEnv()))
@@ -184,7 +184,7 @@ func (c *Core) runStatements(in *step.Input, r *step.Reply) {
 		}
 	}
 	if in.Op == step.OpExec {
-		touched := in.Found && c.touched[in.Conn]
+		touched := in.Watched && c.touched[in.Conn]
 		delete(c.watched, in.Conn)
 		delete(c.touched, in.Conn)
 		if touched {

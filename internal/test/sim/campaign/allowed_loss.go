@@ -142,7 +142,7 @@ func (la *lossAllowance) allowLeftovers(givenUp uint64) {
 			c := &oracle.Call{
 				Client: oracle.MaxClients - 1, Key: i, Began: la.clock, Ended: math.MaxInt64, Unknown: true, Repeats: true,
 				Low: math.MinInt64, High: math.MaxInt64,
-				In: step.Input{Op: step.OpCommand, Cmd: command.Set, DB: k.DB, Key: k.Name, Value: value},
+				In: step.Input{Op: step.OpCommand, Cmd: command.Set, DB: k.DB, Key: k.Name, Args: command.Args{Value: value}},
 			}
 			if h.Expiry != 0 {
 				c.In.Flags, c.In.N = command.PXAT, h.Expiry

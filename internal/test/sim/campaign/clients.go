@@ -198,7 +198,7 @@ func (cw *clientWorkload) setWithAbsoluteExpiry(s *Step, millis int64) {
 		return
 	}
 	cw.sendCall(&oracle.Call{Client: int(s.Roll) % cw.p.Clients, Key: s.Key, In: step.Input{
-		Cmd: command.Set, DB: k.DB, Key: k.Name, Value: pipelineValue(s, int(cw.tag)), Flags: command.PXAT, N: millis,
+		Cmd: command.Set, DB: k.DB, Key: k.Name, Args: command.Args{Value: pipelineValue(s, int(cw.tag)), Flags: command.PXAT, N: millis},
 	}})
 	cw.w.Settle()
 }
@@ -215,7 +215,7 @@ func (cw *clientWorkload) readKeys(client int) {
 func (cw *clientWorkload) writeKeys(s *Step, name string) {
 	for i := range cw.p.Keys {
 		k := &cw.p.Keys[i]
-		in := step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: fmt.Appendf(nil, "%s%d.", name, s.Roll)}
+		in := step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Args: command.Args{Value: fmt.Appendf(nil, "%s%d.", name, s.Roll)}}
 		switch roll := s.Roll >> (i % 8); {
 		case roll%4 == 0:
 			in.Cmd, in.Value = command.Del, nil

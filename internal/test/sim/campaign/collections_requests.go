@@ -40,7 +40,7 @@ func buildInput(c *oracle.CollectionCall, form requestForm, first kv.DB) step.In
 		in.Statements = []step.Statement{{Script: call}}
 		return in
 	case form == asTransaction:
-		in.Op, in.Found = step.OpExec, c.Watched
+		in.Op, in.Watched = step.OpExec, c.Watched
 	case form == asBlocking:
 		in.Op = step.OpBlocking
 	case s.Argv[0] == "flushdb":
@@ -56,7 +56,7 @@ func buildInput(c *oracle.CollectionCall, form requestForm, first kv.DB) step.In
 	if p := &in.Statements[0]; form == asCommand && p.Cmd.Run != nil && !p.Cmd.NamesKey && len(p.Keys) == 1 {
 		a := &p.Args[0]
 		in.Op, in.Cmd, in.Key, in.Statements = step.OpCommand, p.Cmd, p.Keys[0], nil
-		in.Flags, in.N, in.M, in.Value, in.Refusal = a.Flags, a.N, a.M, a.Value, a.DeferredError
+		in.Args = *a
 	}
 	return in
 }

@@ -39,8 +39,8 @@ func (cw *collectionWorkload) maybeReadSlice(c *collectionCall) {
 	}
 	s.inFlight = true
 	from.router.Enqueue(step.Input{
-		Kind: step.InRequest, Op: step.OpReadSnapshot, Conn: from.conn, Tag: c.tag, Token: s.id, Found: s.once,
-		N: s.read, M: pick[int64](cw.generator.rng, 4, 1000),
+		Kind: step.InRequest, Op: step.OpReadSnapshot, Conn: from.conn, Tag: c.tag, Token: s.id, CloseAtEnd: s.once,
+		Args: command.Args{N: s.read, M: pick[int64](cw.generator.rng, 4, 1000)},
 	})
 }
 

@@ -34,7 +34,7 @@ func (cw *clientWorkload) sendPipeline(s *Step) bool {
 	}
 	sent := false
 	for i := range depth {
-		in := step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: pipelineValue(s, i)}
+		in := step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Args: command.Args{Value: pipelineValue(s, i)}}
 		if i%5 == 4 {
 			in.Cmd, in.Value = command.Get, nil
 		}
@@ -53,6 +53,6 @@ func (cw *clientWorkload) expireSoon(s *Step) bool {
 		return false
 	}
 	return cw.sendCall(&oracle.Call{Client: int(s.Roll) % cw.p.Clients, Key: s.Key, In: step.Input{
-		Cmd: command.PExpire, DB: k.DB, Key: k.Name, Flags: command.PX, N: int64(1 + s.Roll>>8%200),
+		Cmd: command.PExpire, DB: k.DB, Key: k.Name, Args: command.Args{Flags: command.PX, N: int64(1 + s.Roll>>8%200)},
 	}})
 }

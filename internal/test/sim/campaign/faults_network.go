@@ -135,7 +135,7 @@ func (ni *networkInjector) cutDuringLargeValue(s *Step) bool {
 	w := sim.NetworkFaults{PerTick: 20_000 + int(s.Roll>>8%20_000), Until: ni.now() + 200}
 	srv.SetNetworkFaults(w, w)
 	value := append(pipelineValue(s, 0), bytes.Repeat([]byte{'~'}, size-20)...)
-	ni.clients.sendCall(&oracle.Call{Client: int(s.Roll) % ni.p.Clients, Key: s.Key, In: step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: value}})
+	ni.clients.sendCall(&oracle.Call{Client: int(s.Roll) % ni.p.Clients, Key: s.Key, In: step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Args: command.Args{Value: value}}})
 	ni.timed.advance(int64(s.Amount) * 20)
 	srv.Disconnect()
 	srv.SetNetworkFaults(sim.NetworkFaults{}, sim.NetworkFaults{})

@@ -227,7 +227,7 @@ func (si *serverInjector) insertForeignRecord(s *Step) bool {
 	if outcome[0].Code == wire.Applied {
 		si.clock++
 		c := &oracle.Call{Key: s.Key, Began: si.clock, Ended: math.MaxInt64, High: math.MaxInt64, Unknown: true}
-		c.In = step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: value}
+		c.In = step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Args: command.Args{Value: value}}
 		si.calls.history.Calls = append(si.calls.history.Calls, c)
 		si.cover(stateForeign)
 	}

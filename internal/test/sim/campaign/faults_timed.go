@@ -3,6 +3,7 @@ package campaign
 import (
 	"math"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/test/sim"
@@ -81,7 +82,7 @@ func (tf *timedFaults) setJournalFull(tight bool) {
 	}
 	tf.w.Config.JournalRoom, tf.liveness.journalSpaceClock = room, tf.clock
 	if !tf.w.Router.Down() {
-		tf.w.Router.Step(step.Input{Kind: step.InJournalSpace, N: room})
+		tf.w.Router.Step(step.Input{Kind: step.InJournalSpace, Args: command.Args{N: room}})
 	}
 }
 

@@ -135,7 +135,7 @@ func pageCovers(in *step.Input, next, h kv.Hash) bool {
 func (cw *clientWorkload) listAll() {
 	for i := range cw.p.Keys {
 		k := &cw.p.Keys[i]
-		in := step.Input{Op: step.OpList, DB: k.DB, Key: k.Name, Partition: k.partition(), N: 1000}
+		in := step.Input{Op: step.OpList, DB: k.DB, Key: k.Name, Partition: k.partition(), Args: command.Args{N: 1000}}
 		cw.sendCall(&oracle.Call{Key: i, In: in})
 		in.Op = step.OpCount
 		cw.sendCall(&oracle.Call{Key: i, In: in})

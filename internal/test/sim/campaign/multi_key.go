@@ -97,7 +97,7 @@ func (mk *multiKeyWorkload) sendRandom() bool {
 		return false
 	}
 	if d := &mk.generator; mk.swaps && d.rng.IntN(swapsOneIn) == 0 {
-		c := &oracle.MultiKeyCall{Text: "swapdb", In: step.Input{Op: step.OpSwap, DB: d.first, N: int64(d.first + 1)}}
+		c := &oracle.MultiKeyCall{Text: "swapdb", In: step.Input{Op: step.OpSwap, DB: d.first, Args: command.Args{N: int64(d.first + 1)}}}
 		mk.w.As(rt, func() { mk.sendRequest(mk.histories[len(mk.histories)-1], client, c) })
 		return true
 	}

@@ -38,7 +38,7 @@ func (d *commandGenerator) drawRequest(watches *bool) *oracle.MultiKeyCall {
 			in.Gated = true // the other flushes may overtake requests, as one in a transaction does
 			return c
 		}
-		in.Op, in.Found, *watches, c.Text = step.OpExec, *watches, false, "exec"
+		in.Op, in.Watched, *watches, c.Text = step.OpExec, *watches, false, "exec"
 		for range 1 + d.rng.IntN(3) {
 			p, _, text := d.drawStatement(false)
 			if d.rng.IntN(20) == 0 {
@@ -63,7 +63,7 @@ func (d *commandGenerator) drawRequest(watches *bool) *oracle.MultiKeyCall {
 		}
 		a := &p.Args[0]
 		in.Op, in.Cmd, in.DB, in.Key = step.OpCommand, p.Cmd, p.DBs[0], p.Keys[0]
-		in.Flags, in.N, in.M, in.Value, in.Refusal = a.Flags, a.N, a.M, a.Value, a.DeferredError
+		in.Args = *a
 	}
 	return c
 }

@@ -340,7 +340,7 @@ func (t *scenario) send(op *command.Command) *oracle.Call {
 // sendWithTTL sends a SET with a TTL.
 func (t *scenario) sendWithTTL(millis int64) *oracle.Call {
 	k := &t.r.p.Keys[t.key]
-	return t.sendInput(step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: t.uniqueValue(), Flags: command.PX, N: millis})
+	return t.sendInput(step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Args: command.Args{Value: t.uniqueValue(), Flags: command.PX, N: millis}})
 }
 
 // do is like send, but lets the world settle.

@@ -60,9 +60,9 @@ func fullLanes(t *scenario) bool {
 func (t *scenario) sendUpdate(k *Key) {
 	switch k.Class {
 	case counter:
-		t.sendInput(step.Input{Cmd: command.IncrBy, DB: k.DB, Key: k.Name, N: 1})
+		t.sendInput(step.Input{Cmd: command.IncrBy, DB: k.DB, Key: k.Name, Args: command.Args{N: 1}})
 	case register:
-		t.sendInput(step.Input{Cmd: command.Append, DB: k.DB, Key: k.Name, Value: t.uniqueValue()})
+		t.sendInput(step.Input{Cmd: command.Append, DB: k.DB, Key: k.Name, Args: command.Args{Value: t.uniqueValue()}})
 	default:
 		t.send(command.Set)
 	}
@@ -106,7 +106,7 @@ func hungDisks(t *scenario) bool {
 		}
 	}
 	before := t.r.internals().Vitals()
-	t.sendInput(step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: append(t.uniqueValue(), bytes.Repeat([]byte{'~'}, int(cfg.BufferCap))...)})
+	t.sendInput(step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Args: command.Args{Value: append(t.uniqueValue(), bytes.Repeat([]byte{'~'}, int(cfg.BufferCap))...)}})
 	t.r.w.Settle()
 	t.advance(cfg.DeadlineMillis + 2*step.TickInterval)
 	after := t.r.internals().Vitals()

@@ -117,11 +117,11 @@ func smallValueLostBeforeLarge(t *scenario) bool {
 	}
 	k := &t.r.p.Keys[t.key]
 	t.setLinks(t.replicas, sim.NetworkFaults{Until: math.MaxInt64, Lost: 1000}, sim.NetworkFaults{})
-	t.sendInput(step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: t.uniqueValue()})
+	t.sendInput(step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Args: command.Args{Value: t.uniqueValue()}})
 	t.r.w.Settle()
 	t.setLinks(t.replicas, sim.NetworkFaults{}, sim.NetworkFaults{})
 	large := append(t.uniqueValue(), bytes.Repeat([]byte{'~'}, wire.LargeValue)...)
-	t.sendInput(step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: large})
+	t.sendInput(step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Args: command.Args{Value: large}})
 	t.r.w.Settle()
 	t.do(command.Get) // this frame reveals the sequence gap to the servers
 	t.advance(step.TickInterval)
@@ -161,7 +161,7 @@ func (t *scenario) writeForeignRecord(k *Key, holders ...int) *oracle.Call {
 	}
 	r.clock += 2
 	c := &oracle.Call{Client: oracle.MaxClients - 1, Key: t.key, Began: r.clock - 1, Ended: r.clock, Code: command.OK}
-	c.In = step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Value: value}
+	c.In = step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Args: command.Args{Value: value}}
 	r.calls.history.Calls = append(r.calls.history.Calls, c)
 	r.cover(stateForeign)
 	return c

@@ -77,7 +77,7 @@ func updateWithoutNewestReplica(t *scenario) bool {
 	t.r.router.startRouter()
 	t.bringBack(rest...)
 	t.r.w.Router.HoldSync = true
-	in := step.Input{Cmd: command.IncrBy, DB: k.DB, Key: k.Name, N: 1}
+	in := step.Input{Cmd: command.IncrBy, DB: k.DB, Key: k.Name, Args: command.Args{N: 1}}
 	if of == register { // this stores a tombstone
 		in.Cmd, in.Value, in.Flags = command.Set, t.uniqueValue(), command.NX|command.PXAT
 	}

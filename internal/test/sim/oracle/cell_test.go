@@ -14,7 +14,7 @@ func TestFailedReadRemovesOnlyExpiredValue(t *testing.T) {
 	for expiredBy, valid := range map[int64]bool{0: false, 499: false, 500: true} {
 		get := step.Input{Cmd: command.Get}
 		h := History{MaxValue: 10, Calls: []*Call{
-			{In: step.Input{Cmd: command.Set, Value: []byte("v."), Flags: command.PX, N: 400}, Began: 1, Ended: 2, Low: 100, High: 100, Code: command.OK},
+			{In: step.Input{Cmd: command.Set, Args: command.Args{Value: []byte("v."), Flags: command.PX, N: 400}}, Began: 1, Ended: 2, Low: 100, High: 100, Code: command.OK},
 			{In: get, Began: 3, Ended: math.MaxInt64, Low: 200, High: math.MaxInt64, Unknown: true, ExpiredBy: expiredBy},
 			{In: get, Began: 4, Ended: 5, Low: 300, High: 300, Code: command.Nil},
 		}}

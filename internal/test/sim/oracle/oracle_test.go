@@ -144,20 +144,20 @@ func checkWithPorcupine(calls []*Call, maxValue int, monotonic bool) bool {
 type commandMix []step.Input
 
 var commandMixes = []commandMix{
-	{{Cmd: command.Get}, {Cmd: command.Get}, {Cmd: command.Set}, {Cmd: command.Del}, {Cmd: command.IncrBy, N: 1}},
+	{{Cmd: command.Get}, {Cmd: command.Get}, {Cmd: command.Set}, {Cmd: command.Del}, {Cmd: command.IncrBy, Args: command.Args{N: 1}}},
 	{
-		{Cmd: command.Get}, {Cmd: command.Get}, {Cmd: command.Set}, {Cmd: command.Set, Flags: command.GetOld}, {Cmd: command.Set, Flags: command.NX},
-		{Cmd: command.Set, Flags: command.XX}, {Cmd: command.Append}, {Cmd: command.GetDel}, {Cmd: command.Del}, {Cmd: command.IncrBy, N: 1},
+		{Cmd: command.Get}, {Cmd: command.Get}, {Cmd: command.Set}, {Cmd: command.Set, Args: command.Args{Flags: command.GetOld}}, {Cmd: command.Set, Args: command.Args{Flags: command.NX}},
+		{Cmd: command.Set, Args: command.Args{Flags: command.XX}}, {Cmd: command.Append}, {Cmd: command.GetDel}, {Cmd: command.Del}, {Cmd: command.IncrBy, Args: command.Args{N: 1}},
 	},
 	{
-		{Cmd: command.Get}, {Cmd: Head}, {Cmd: command.Set}, {Cmd: command.Set}, {Cmd: command.Set, Flags: command.GetOld}, {Cmd: command.Set, Flags: command.NX},
-		{Cmd: command.Set, Flags: command.XX}, {Cmd: command.Del}, {Cmd: command.IncrBy, N: 1},
+		{Cmd: command.Get}, {Cmd: Head}, {Cmd: command.Set}, {Cmd: command.Set}, {Cmd: command.Set, Args: command.Args{Flags: command.GetOld}}, {Cmd: command.Set, Args: command.Args{Flags: command.NX}},
+		{Cmd: command.Set, Args: command.Args{Flags: command.XX}}, {Cmd: command.Del}, {Cmd: command.IncrBy, Args: command.Args{N: 1}},
 	},
 	{{Cmd: command.Get}, {Cmd: Head}, {Cmd: command.Set}, {Cmd: command.Append}, {Cmd: command.Append}, {Cmd: command.Del}},
-	{{Cmd: command.Get}, {Cmd: command.Set}, {Cmd: command.Set, Flags: command.NX}, {Cmd: command.DelIfEQ}, {Cmd: command.DelIfEQ}, {Cmd: command.Append}},
+	{{Cmd: command.Get}, {Cmd: command.Set}, {Cmd: command.Set, Args: command.Args{Flags: command.NX}}, {Cmd: command.DelIfEQ}, {Cmd: command.DelIfEQ}, {Cmd: command.Append}},
 	{
-		{Cmd: command.Get}, {Cmd: command.Get}, {Cmd: command.Set}, {Cmd: command.Set, Flags: command.PX, N: 5},
-		{Cmd: command.PExpire, Flags: command.PX, N: 3}, {Cmd: command.PExpire, Flags: command.PX, N: 30}, {Cmd: command.Del},
+		{Cmd: command.Get}, {Cmd: command.Get}, {Cmd: command.Set}, {Cmd: command.Set, Args: command.Args{Flags: command.PX, N: 5}},
+		{Cmd: command.PExpire, Args: command.Args{Flags: command.PX, N: 3}}, {Cmd: command.PExpire, Args: command.Args{Flags: command.PX, N: 30}}, {Cmd: command.Del},
 	},
 }
 
@@ -375,7 +375,7 @@ func TestOtherExpiries(t *testing.T) {
 	h := History{MaxValue: 1000}
 	add := func(client int, op *command.Command, n, began, ended, low, high int64) *Call {
 		c := &Call{Client: client, Began: began, Ended: ended, Low: low, High: high, Code: command.OK}
-		c.In = step.Input{Cmd: op, N: n}
+		c.In = step.Input{Cmd: op, Args: command.Args{N: n}}
 		h.Calls = append(h.Calls, c)
 		return c
 	}
@@ -397,7 +397,7 @@ func TestOtherExpiries(t *testing.T) {
 func TestExpiredWhenWritten(t *testing.T) {
 	for answered, want := range map[int64]verdict{150: linearizable, 130: notLinearizable} {
 		set := &Call{Began: 1, Ended: 2, Low: 100, High: answered, Code: command.OK}
-		set.In = step.Input{Cmd: command.Set, Value: []byte("v."), Flags: command.PXAT, N: 140}
+		set.In = step.Input{Cmd: command.Set, Args: command.Args{Value: []byte("v."), Flags: command.PXAT, N: 140}}
 		get := &Call{Began: 3, Ended: 4, Low: 120, High: 120, Code: command.Nil}
 		get.In.Cmd = command.Get
 		h := History{MaxValue: 1000, Calls: []*Call{set, get}}
@@ -412,10 +412,10 @@ func TestExpiredWhenWritten(t *testing.T) {
 // include it, because a search with all such SETs may be too hard.
 func TestIncrementedValueIsInTheFirstSearch(t *testing.T) {
 	set := func(value string) *Call {
-		return &Call{In: step.Input{Cmd: command.Set, Value: []byte(value)}, Ended: math.MaxInt64, Unknown: true}
+		return &Call{In: step.Input{Cmd: command.Set, Args: command.Args{Value: []byte(value)}}, Ended: math.MaxInt64, Unknown: true}
 	}
 	shown, hidden := set("7000"), set("8000")
-	increment := &Call{In: step.Input{Cmd: command.IncrBy, N: 3}, Began: 1, Ended: 2, Code: command.Int, N: 7003}
+	increment := &Call{In: step.Input{Cmd: command.IncrBy, Args: command.Args{N: 3}}, Began: 1, Ended: 2, Code: command.Int, N: 7003}
 	h := History{Calls: []*Call{shown, hidden, increment}}
 	h.collectObserved(0)
 	if calls := h.callsOnKey(0, 0, unknownObserved); !slices.Equal(calls, []*Call{shown, increment}) {

@@ -11,7 +11,7 @@ import (
 // TestPipelineOrder judges a pipeline of two writes, of which a reader sees the second before the first.
 func TestPipelineOrder(t *testing.T) {
 	call := func(do *command.Command, key string, began, ended int64, reply command.Reply) *MultiKeyCall {
-		in := step.Input{Op: step.OpCommand, Cmd: do, Key: []byte(key), Value: []byte("x")}
+		in := step.Input{Op: step.OpCommand, Cmd: do, Key: []byte(key), Args: command.Args{Value: []byte("x")}}
 		return &MultiKeyCall{In: in, Began: began, Ended: ended, Answer: formatCommandReply(&reply)}
 	}
 	ok, absent := command.Reply{Kind: command.OK}, command.Reply{Kind: command.Nil}

@@ -38,9 +38,36 @@ func TestCommandsPage(t *testing.T) {
 	}
 }
 
+// alwaysFails begins the note of a command that has a row only for the sake of its error. The page counts
+// such a command as missing, and gives the rest of the note as the reason.
+const alwaysFails = "always fails; "
+
+// namesByNote maps a note to the formatted names of its commands. Those that behave as in Redis have none.
+type namesByNote map[string][]string
+
+// sortedNotes returns the notes in the order of their first commands.
+func (n namesByNote) sortedNotes() []string {
+	return slices.SortedFunc(maps.Keys(n), func(a, b string) int { return strings.Compare(n[a][0], n[b][0]) })
+}
+
+// format returns a paragraph of the commands without a note, and a list item for each note.
+func (n namesByNote) format() string {
+	var same, other string
+	for _, note := range n.sortedNotes() {
+		if note == "" {
+			same = "\n" + wrapList(n[note]) + "\n"
+		} else {
+			other += "- " + strings.Join(n[note], ", ") + ": " + note + "\n"
+		}
+	}
+	if other == "" {
+		return same
+	}
+	return same + "\n" + other
+}
+
 func commandsPage(reference []string) string {
-	type lists struct{ same, other []string } // commands that behave as in Redis, and those that differ
-	groups := map[string]*lists{}
+	groups, failing := map[string]namesByNote{}, namesByNote{}
 	list := commandNames(func(c *commandSpec) bool {
 		return c.run != nil && c.Group != "" && !strings.HasSuffix(c.name, "|help")
 	})
@@ -51,34 +78,34 @@ func commandsPage(reference []string) string {
 		if strings.HasPrefix(name, "ds|") { // not in Redis' documentation
 			group, word, about = "the store's own", strings.TrimSpace(word+" "+c.Syntax()), c.Summary
 		}
+		if reason, fails := strings.CutPrefix(about, alwaysFails); fails {
+			failing[reason] = append(failing[reason], "`"+word+"`")
+			continue
+		}
 		if groups[group] == nil {
-			groups[group] = &lists{}
+			groups[group] = namesByNote{}
 		}
-		if g := groups[group]; about == "" {
-			g.same = append(g.same, "`"+word+"`")
-		} else {
-			g.other = append(g.other, "- `"+word+"`: "+about+"\n")
-		}
+		groups[group][about] = append(groups[group][about], "`"+word+"`")
 	}
-	present := slices.DeleteFunc(slices.Clone(reference), func(name string) bool { return commands[name] == nil })
+	present := slices.DeleteFunc(slices.Clone(reference), func(name string) bool {
+		return commands[name] == nil || strings.HasPrefix(commands[name].differs, alwaysFails)
+	})
 	page := fmt.Sprintf(commandsPageHeader, len(present), len(reference))
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
 		page += "\n## " + strings.ToUpper(name[:1]) + strings.NewReplacer("yperloglog", "yperLogLog", "-", " ").Replace(name[1:]) + "\n"
-		if g := groups[name]; len(g.same) > 0 {
-			page += "\n" + wrapList(g.same) + "\n"
-		}
-		if g := groups[name]; len(g.other) > 0 {
-			page += "\n" + strings.Join(g.other, "")
-		}
+		page += groups[name].format()
 	}
-	return page + missingSection()
+	return page + missingSection(failing)
 }
 
-func missingSection() string {
+func missingSection(failing namesByNote) string {
 	text := "\n## Missing\n\n| Commands | Reason |\n|---|---|\n"
 	for _, group := range command.Missing {
 		names := strings.ToUpper(strings.ReplaceAll(strings.Join(group.Names, "`, `"), "|", " "))
 		text += "| `" + names + "` | " + group.Reason + " |\n"
+	}
+	for _, reason := range failing.sortedNotes() {
+		text += "| " + strings.Join(failing[reason], ", ") + " | " + strings.TrimSuffix(reason, ".") + " |\n"
 	}
 	return text + "\nThe commands of modules, such as `JSON.GET`, and most additions of later versions are unknown commands.\n"
 }

@@ -29,7 +29,7 @@ func clusterCommands() []commandSpec {
 	}
 	refuse := inCluster(fixedError("ERR the cluster has one shard, and the routers elect its master: see dsctl routers and dsctl resize"))
 	for word := range strings.FieldsSeq(clusterChanges) {
-		rows = append(rows, commandSpec{name: "cluster|" + word, differs: "always fails.", run: refuse})
+		rows = append(rows, commandSpec{name: "cluster|" + word, differs: "always fails; the cluster has one shard, and the routers elect its master.", run: refuse})
 	}
 	return rows
 }

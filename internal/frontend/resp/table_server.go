@@ -14,7 +14,7 @@ func serverCommands() []commandSpec {
 		{name: "config"},
 		{name: "config|get", differs: "supports the settings that clients commonly query.", run: configFamily.run((*configHandler).get)},
 		{name: "config|resetstat", run: infoFamily.run((*infoHandler).resetStat)},
-		{name: "config|rewrite", run: fixedError("ERR The server is running without a config file")},
+		{name: "config|rewrite", differs: "always fails; the store has no configuration file.", run: fixedError("ERR The server is running without a config file")},
 		{name: "config|set", commits: true, secret: true, differs: "only some settings can be changed; see [CONFIG and INFO](redis.md#config-and-info).", run: configFamily.run((*configHandler).set)},
 		{name: "dbsize", exclusive: true, noMulti: true, run: keyspaceFamily.run((*keyspaceHandler).dbSize)},
 		{name: "flushdb", differs: "ASYNC and SYNC behave identically.", exclusive: true, run: keyspaceFamily.run((*keyspaceHandler).flushDB)},

@@ -48,6 +48,7 @@ services:
       - DS_PAGE_CACHE
       - DS_AWAY_AFTER
       - DS_BUFFER_CAP
+      - DS_BUSY_REPLY_THRESHOLD
       - DS_CLUSTER
       - DS_DATABASES
       - DS_DEADLINE
@@ -70,6 +71,7 @@ services:
       - DS_REQUIREPASS
       - DS_SCRIPT_BYTES
       - DS_SCRIPT_OPERATIONS
+      - DS_SCRIPT_TIME
       - DS_SCRUB_INTERVAL
       - DS_SCRUB_RATE
       - DS_SENTINEL
@@ -86,6 +88,7 @@ services:
       - DS_TLS_KEY_FILE
       - DS_TLS_LINKS
       - DS_TLS_PORT
+      - DS_TRANSACTION_BUDGET
       - DS_USERS_FILE
     ports:
       - "${DS_BIND:-127.0.0.1}:${DS_PORT:-6379}:6379"

@@ -129,10 +129,18 @@ type RouterConfig struct {
 	// Policy is the eviction policy above MaxMemory. Default: NoEviction, which rejects writes.
 	Policy Policy
 
-	// ScriptOperations limits the operations of one Lua script run. Default: 10000000.
+	// ScriptTime is how long a Lua script may compute. If it is negative, there is no limit. Default: 1 min.
+	ScriptTime time.Duration
+	// ScriptOperations limits the operations of one Lua script. Default: no limit.
 	ScriptOperations int64
-	// ScriptBytes limits the bytes that one Lua script run may allocate. Default: 128 MiB.
+	// ScriptBytes limits the memory of one Lua script, in bytes. Default: only TransactionBudget applies.
 	ScriptBytes int64
+	// BusyReplyThreshold is how long a script runs before the commands that wait for it get the error BUSY.
+	// If it is negative, they keep waiting. Default: 5 s.
+	BusyReplyThreshold time.Duration
+	// TransactionBudget is the memory for all running scripts, transactions and multi-key commands, in
+	// bytes, up to 4 GiB. Default: 512 MiB, or ScriptBytes if that is more.
+	TransactionBudget int64
 
 	// Adopt recovers the store from its servers when the journal in Data is lost, belongs to another store,
 	// or is older than the one that the servers know.
@@ -190,10 +198,20 @@ func (c RouterConfig) settings() config.Router {
 		Data: c.Data, SecretFile: c.SecretFile, Password: c.Password, UsersFile: c.UsersFile,
 		MaxKey: cmp.Or(c.MaxKey, 64<<10), MaxClients: cmp.Or(c.MaxClients, 10000), Core: c.coreConfig(),
 		Limit: step.Limit{Bytes: c.MaxMemory, Policy: c.Policy}, Discovery: c.discovery(),
-		Script: script.Limits{
-			Steps: cmp.Or(c.ScriptOperations, script.DefaultLimits.Steps), Bytes: cmp.Or(c.ScriptBytes, script.DefaultLimits.Bytes),
-		},
+		Script:     script.Limits{Steps: c.ScriptOperations, Bytes: c.ScriptBytes},
+		BusyMillis: limitMillis(c.BusyReplyThreshold, 5000),
 	}
+}
+
+// limitMillis converts a time limit to milliseconds. It returns 0, which means no limit, if d is negative.
+func limitMillis(d time.Duration, defaultMillis int64) int64 {
+	switch {
+	case d < 0:
+		return 0
+	case d == 0:
+		return defaultMillis
+	}
+	return max(d.Milliseconds(), 1)
 }
 
 func (c RouterConfig) discovery() config.Discovery {
@@ -215,6 +233,8 @@ func (c RouterConfig) coreConfig() step.Config {
 	core.HeartbeatMillis = cmp.Or(c.Heartbeat.Milliseconds(), core.HeartbeatMillis)
 	core.AwayMillis = cmp.Or(c.AwayAfter.Milliseconds(), core.AwayMillis)
 	core.SweepMillis = cmp.Or(c.SweepInterval.Milliseconds(), core.SweepMillis)
+	core.ScriptMillis = limitMillis(c.ScriptTime, core.ScriptMillis)
+	core.TxnBytes = cmp.Or(c.TransactionBudget, min(max(core.TxnBytes, c.ScriptBytes), config.MaxTransactionBudget))
 	core.Adopt = c.Adopt
 	for _, n := range c.GiveUp {
 		core.GiveUp |= 1 << (n & 63)
@@ -265,6 +285,9 @@ func (c RouterConfig) validate() error {
 	}
 	if c.largeBudget() < core.MaxValue {
 		errs = append(errs, fmt.Errorf("LargeBudget is %d: set it to at least MaxValue, %d", c.LargeBudget, core.MaxValue))
+	}
+	if core.TxnBytes < 0 || core.TxnBytes > config.MaxTransactionBudget {
+		errs = append(errs, fmt.Errorf("TransactionBudget is %d: set it to a positive size of at most 4 GiB", core.TxnBytes))
 	}
 	if core.BufferCap < core.MaxValue {
 		errs = append(errs, fmt.Errorf("MaxValue is %d: set it to at most %d", core.MaxValue, core.BufferCap))

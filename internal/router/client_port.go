@@ -7,7 +7,6 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"github.com/distributedstorage/ds/internal/command/script"
 	"github.com/distributedstorage/ds/internal/frontend/respserver"
 )
 
@@ -43,9 +42,7 @@ func (r *Router) newClientPort(changes []respserver.Change, code map[string]stri
 	l := &cfg.Limits
 	l.Databases = int(r.cfg.Core.Geometry.Databases)
 	l.MaxKey, l.MaxValue = r.cfg.MaxKey, int(r.cfg.Core.MaxValue)
-	if r.cfg.Script != (script.Limits{}) {
-		l.Script = r.cfg.Script
-	}
+	l.Script, cfg.BusyMillis = r.cfg.Script, r.cfg.BusyMillis
 	l.MaxReply = max(l.MaxReply, l.MaxValue+1<<20)
 	// Allow for two values: one that the client is reading and the next.
 	cfg.MaxOutput += l.MaxValue

@@ -48,7 +48,8 @@ type Config struct {
 	// ReplyBytes is the same limit for replies that clients have not read. Values above 32 KiB may exceed
 	// it by Core.LargeBytes.
 	ReplyBytes int64
-	Script     script.Limits // zero = the client port's default
+	Script     script.Limits // of one script; zero = none
+	BusyMillis int64         // initial busy-reply-threshold; 0 = never
 	Limit      step.Limit    // initial maxmemory settings; clients can change them
 
 	Wall       func() time.Time // wall clock; nil = time.Now

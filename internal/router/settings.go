@@ -12,7 +12,8 @@ func FromSettings(s config.Router, log *zap.Logger, metrics prometheus.Registere
 	return Config{
 		Servers: s.Servers, Clients: s.Clients, SecretFile: s.SecretFile, Data: s.Data, Core: s.Core, Alone: s.Alone, Zone: s.Zone,
 		TLSPort: s.TLSPort, TLS: s.TLS, ProtectedMode: s.ProtectedMode, Discovery: s.Discovery,
-		Password: s.Password, UsersFile: s.UsersFile, MaxKey: s.MaxKey, MaxClients: s.MaxClients, RequestBytes: s.RequestBytes, ReplyBytes: s.AnswerBytes, Script: s.Script, Limit: s.Limit,
+		Password: s.Password, UsersFile: s.UsersFile, MaxKey: s.MaxKey, MaxClients: s.MaxClients, RequestBytes: s.RequestBytes, ReplyBytes: s.AnswerBytes,
+		Script: s.Script, BusyMillis: s.BusyMillis, Limit: s.Limit,
 		Log: log, Metrics: metrics,
 	}
 }

@@ -56,6 +56,8 @@ type Config struct {
 	Wall func() time.Time
 	// Limit holds the maxmemory settings. CONFIG SET changes them.
 	Limit step.Limit
+	// BusyMillis is the initial busy-reply-threshold; 0 = never.
+	BusyMillis int64
 	// Changed lists the changes that clients made under earlier leaders, and Change is called for each
 	// further one. Both are nil for a single router.
 	Changed []Change

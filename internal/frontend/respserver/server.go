@@ -208,6 +208,9 @@ func (s *Server) MaxClients() int { return s.settings.maxClients() }
 // Limit returns the current maxmemory settings: see step.Effects.Limit.
 func (s *Server) Limit() step.Limit { return *s.settings.limit.Load() }
 
+// BusyMillis returns the current busy-reply-threshold: see step.Effects.BusyMillis.
+func (s *Server) BusyMillis() int64 { return s.settings.busyThreshold.Load() }
+
 // Stats returns the current counters.
 func (s *Server) Stats() Stats {
 	s.counters.Lock()

@@ -35,6 +35,7 @@ const (
 // different value only if it would take effect.
 type setting struct {
 	name     string
+	alias    string // a second name; empty if there is none
 	value    string
 	initial  string // value at startup
 	fixed    string // why it is read-only; empty if it can be changed
@@ -57,6 +58,7 @@ type settings struct {
 	slowMax          atomic.Int64 // entries of the slow log
 	backup           atomic.Int64 // time of the latest backup in Unix seconds; 0 = unknown
 	latencyThreshold atomic.Int64 // LATENCY monitor threshold in milliseconds; 0 = disabled
+	busyThreshold    atomic.Int64 // milliseconds; 0 = disabled
 	limit            atomic.Pointer[step.Limit]
 	protected        atomic.Bool // protected-mode
 	change           func(Change)
@@ -80,6 +82,7 @@ func (t *settings) init(cfg *Config, us *users) {
 		{name: "appendfsync", value: cfg.AppendFsync, fixed: "--durability sets it"},
 		{name: "appendonly", value: "yes", fixed: always},
 		{name: "backup-time", value: "0", kind: settingInt, to: math.MaxInt64}, // dsctl backup sets it
+		{name: "busy-reply-threshold", alias: "lua-time-limit", value: strconv.FormatInt(cfg.BusyMillis, 10), kind: settingInt, to: math.MaxInt64},
 		{name: "client-output-buffer-limit", value: "normal " + number(cfg.MaxOutput) + " 0 0 pubsub " + number(cfg.MaxPubSubBytes) + " 0 0", fixed: "--max-value and --answer-budget set it"},
 		{name: "client-query-buffer-limit", value: number(cfg.Limits.MaxCommand), fixed: "--max-key and --max-value set it", kind: settingBytes},
 		{name: "daemonize", value: "no", fixed: "it is immutable"},
@@ -135,8 +138,8 @@ func (t *settings) setPort(port int) {
 
 func (t *settings) findLocked(name string) *setting {
 	for i := range t.mu.list {
-		if t.mu.list[i].name == name {
-			return &t.mu.list[i]
+		if s := &t.mu.list[i]; s.name == name || s.alias != "" && s.alias == name {
+			return s
 		}
 	}
 	return nil
@@ -145,11 +148,14 @@ func (t *settings) findLocked(name string) *setting {
 func (t *settings) list() []resp.Setting {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	list := make([]resp.Setting, len(t.mu.list))
-	for i, s := range t.mu.list {
-		list[i] = resp.Setting{Name: s.name, Value: s.value}
+	var list []resp.Setting
+	for _, s := range t.mu.list {
 		if s.kind == settingClients {
-			list[i].Value = strconv.Itoa(t.maxClients())
+			s.value = strconv.Itoa(t.maxClients())
+		}
+		list = append(list, resp.Setting{Name: s.name, Value: s.value})
+		if s.alias != "" {
+			list = append(list, resp.Setting{Name: s.alias, Value: s.value})
 		}
 	}
 	return list
@@ -176,7 +182,7 @@ func (t *settings) set(changes []resp.Setting) *resp.SettingError {
 		delete(t.mu.rejected, s.name)
 		t.applyLocked(s)
 		if t.change != nil {
-			t.change(Change{c.Name, s.initial, s.value})
+			t.change(Change{s.name, s.initial, s.value})
 		}
 	}
 	return nil
@@ -202,6 +208,8 @@ func (t *settings) applyLocked(s *setting) {
 		t.protected.Store(s.value == "yes")
 	case "backup-time":
 		t.backup.Store(n)
+	case "busy-reply-threshold":
+		t.busyThreshold.Store(min(n, math.MaxInt32)) // 24 days; the core adds it to a time
 	case "maxclients":
 		t.clients.Store(n)
 	case "timeout":

@@ -50,8 +50,12 @@ type routerFlags struct {
 	Maxmemory       string `default:"0" help:"Limit on the total size of keys and values in the store, not counting replicas, up to 1PiB; 0 = no limit. --maxmemory-policy sets what happens at the limit. For the RAM of a server, see the server's --memory-limit."`
 	MaxmemoryPolicy string `default:"noeviction" help:"Eviction policy at --maxmemory: allkeys-lru, allkeys-lfu, allkeys-random, volatile-lru, volatile-lfu, volatile-random, volatile-ttl, or noeviction, which rejects writes instead."`
 
-	ScriptOperations string `default:"10000000" help:"Maximum number of operations in one run of a script, 1000 … 100000000. A script that exceeds it fails with an error and has no effect. A running script blocks all other clients; the default allows about 1s."`
-	ScriptBytes      string `default:"128MiB" help:"Maximum memory that one run of a script may allocate, 1MiB … 4GiB. A script that exceeds it fails with an error and has no effect."`
+	ScriptTime         string `help:"Time for which a script or function may compute, 10ms … 24h, or off. A script that exceeds it fails with an error and has no effect. Only clients of its keys wait for a running script."`
+	ScriptOperations   string `default:"off" help:"Maximum number of operations of one script, 1000 … 100000000, or off. A script that exceeds it fails with an error and has no effect."`
+	ScriptBytes        string `default:"off" help:"Maximum memory of one script, 1MiB … 4GiB, or off, which leaves only --transaction-budget. A script that exceeds it fails with an error and has no effect."`
+	BusyReplyThreshold string `default:"5s" help:"Time after which commands that wait for a running script get the error BUSY, 1ms … 24h, or off. CONFIG SET busy-reply-threshold changes it while the router runs."`
+
+	TransactionBudget string `default:"auto" help:"Memory for all running scripts, transactions and multi-key commands together, 1MiB … 4GiB; auto = 1/2 of the process's memory limit, at most 2GiB, or --script-bytes if that is more. One that does not fit fails with an error and has no effect."`
 
 	LargeBudget string `default:"auto" help:"Memory for in-flight values above 32KiB, 1MiB … 64GiB and at least --max-value; auto = 1/4 of the process's memory limit. Half is for requests: when it is used up, the router stops reading from the clients that send large values. The other half is for replies and repairs, which wait until memory is free."`
 

@@ -85,6 +85,26 @@ func (r *routerFlags) pageCache(f *validator) int64 {
 	return f.sizeOrAuto("page-cache", r.PageCache, 8, 1<<20, high)
 }
 
+const (
+	// MaxTransactionBudget is the largest --transaction-budget, in bytes. A transaction commits as one
+	// Pebble batch, which must be smaller.
+	MaxTransactionBudget = 4 << 30
+	// maxAutoTransactionBudget caps --transaction-budget=auto, for the same reason as maxAutoPageCache.
+	maxAutoTransactionBudget = 2 << 30
+)
+
+// transactionBudget parses --transaction-budget. scriptBytes is --script-bytes, or 0.
+func (r *routerFlags) transactionBudget(f *validator, scriptBytes int64) int64 {
+	budget := f.sizeOrAuto("transaction-budget", r.TransactionBudget, 2, 1<<20, MaxTransactionBudget)
+	if r.TransactionBudget == auto {
+		return max(min(budget, maxAutoTransactionBudget), scriptBytes)
+	}
+	if budget < scriptBytes {
+		f.warn("script-bytes", "%s has no effect, because --transaction-budget is only %s", size.Format(scriptBytes), size.Format(budget))
+	}
+	return budget
+}
+
 // sizeOrAuto parses a size. For auto it returns 1/part of the memory limit, clamped to the same bounds.
 func (f *validator) sizeOrAuto(setting, text string, part, low, high int64) int64 {
 	if text != auto {

@@ -37,13 +37,14 @@ func TestRouterDefaults(t *testing.T) {
 	want.Geometry, want.TableBudget = placement.New(3, 1, 16), memoryLimit()/4
 	want.MaxValue = min(memoryLimit()/32, 32<<20)
 	want.Trees.CacheBytes = int(min(memoryLimit()/8, 1<<30))
+	want.TxnBytes = min(memoryLimit()/2, 2<<30)
 	var requests int64
 	requests, want.LargeBytes = Split(memoryLimit() / 4)
 	if !reflect.DeepEqual(r.Core, want) {
 		t.Errorf("core %+v, want %+v", r.Core, want)
 	}
 	if r.Servers != "127.0.0.1:7400" || r.Clients != ":6379" || r.Ops != ":8400" || r.Password != "" ||
-		r.RequestBytes != requests || r.MaxKey != 64<<10 || r.MaxClients != 10000 || r.Script != script.DefaultLimits || r.Log != (Log{}) {
+		r.RequestBytes != requests || r.MaxKey != 64<<10 || r.MaxClients != 10000 || r.Script != (script.Limits{}) || r.BusyMillis != 5000 || r.Log != (Log{}) {
 		t.Errorf("settings %+v", r)
 	}
 }
@@ -69,6 +70,12 @@ func TestEachSettingIsFlagAndVariable(t *testing.T) {
 		{"maxmemory-policy", "volatile-ttl", func(r Router) any { return r.Limit.Policy.String() }, "volatile-ttl"},
 		{"script-operations", "5000", func(r Router) any { return r.Script.Steps }, int64(5000)},
 		{"script-bytes", "2MiB", func(r Router) any { return r.Script.Bytes }, int64(2 << 20)},
+		{"script-bytes", "3GiB", func(r Router) any { return r.Core.TxnBytes }, int64(3 << 30)},
+		{"transaction-budget", "9MiB", func(r Router) any { return r.Core.TxnBytes }, int64(9 << 20)},
+		{"script-time", "2s", func(r Router) any { return r.Core.ScriptMillis }, int64(2000)},
+		{"script-time", "off", func(r Router) any { return r.Core.ScriptMillis }, int64(0)},
+		{"busy-reply-threshold", "20ms", func(r Router) any { return r.BusyMillis }, int64(20)},
+		{"busy-reply-threshold", "off", func(r Router) any { return r.BusyMillis }, int64(0)},
 		{"max-clients", "12", func(r Router) any { return r.MaxClients }, 12},
 		{"read", "one", func(r Router) any { return r.Core.ReadOne }, true},
 		{"durability", "none", func(r Router) any { return r.Core.Durability }, wire.DurabilityNone},

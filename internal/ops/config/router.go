@@ -36,6 +36,7 @@ type Router struct {
 	RequestBytes          int64 // budget for requests that await their reply
 	AnswerBytes           int64 // budget for replies that clients have not read yet
 	Script                script.Limits
+	BusyMillis            int64 // see step.Effects
 	Limit                 step.Limit
 	Core                  step.Config // without identity
 	Log                   Log
@@ -80,13 +81,11 @@ func (r *routerFlags) read(f *validator) Router {
 		Password:   r.password(f),
 		MaxKey:     int(f.size("max-key", r.MaxKey, 1, 1<<20)),
 		MaxClients: f.number("max-clients", r.MaxClients, 1, 1_000_000),
-		Script: script.Limits{
-			Steps: int64(f.number("script-operations", r.ScriptOperations, 1000, 100_000_000)),
-			Bytes: f.size("script-bytes", r.ScriptBytes, 1<<20, 4<<30),
-		},
-		Core:  r.coreConfig(f),
-		Limit: r.limit(f),
-		Log:   r.logFlags.read(f),
+		Script:     r.scriptLimits(f),
+		BusyMillis: f.millisOrOff("busy-reply-threshold", r.BusyReplyThreshold, time.Millisecond, 24*time.Hour),
+		Core:       r.coreConfig(f),
+		Limit:      r.limit(f),
+		Log:        r.logFlags.read(f),
 	}
 	s.Routers, s.Member = r.raftGroup(f)
 	s.Alone, s.Encrypt = r.Alone, r.TLSLinks
@@ -96,7 +95,19 @@ func (r *routerFlags) read(f *validator) Router {
 	s.RequestBytes = r.largeBudget(f, &s.Core)
 	s.AnswerBytes = r.replyBudget(f)
 	s.Core.Trees.CacheBytes = int(r.pageCache(f))
+	s.Core.TxnBytes = r.transactionBudget(f, s.Script.Bytes)
 	return s
+}
+
+// scriptLimits parses the optional limits of a single script.
+func (r *routerFlags) scriptLimits(f *validator) (l script.Limits) {
+	if !isOff(r.ScriptOperations) {
+		l.Steps = int64(f.number("script-operations", r.ScriptOperations, 1000, 100_000_000))
+	}
+	if !isOff(r.ScriptBytes) {
+		l.Bytes = f.size("script-bytes", r.ScriptBytes, 1<<20, MaxTransactionBudget)
+	}
+	return l
 }
 
 // raftGroup parses --routers and --member.
@@ -132,7 +143,7 @@ func coreDefaults() map[string]string {
 		"sync-interval": millis(c.SyncMillis), "deadline": millis(c.DeadlineMillis), "heartbeat": millis(c.HeartbeatMillis),
 		"away-after": millis(c.AwayMillis), "slow-after": strconv.Itoa(c.SlowMisses), "slow-clean": millis(c.SlowCleanMillis),
 		"sweep-interval": millis(c.SweepMillis), "scrub-interval": millis(c.ScrubMillis), "scrub-rate": size.Format(c.ScrubRate),
-		"journal-budget": size.Format(c.JournalBudget), "buffer-cap": size.Format(c.BufferCap),
+		"journal-budget": size.Format(c.JournalBudget), "buffer-cap": size.Format(c.BufferCap), "script-time": millis(c.ScriptMillis),
 	}
 }
 
@@ -152,10 +163,9 @@ func (r *routerFlags) coreConfig(f *validator) step.Config {
 	if sweep == "off" {
 		c.SweepMillis = 0
 	}
-	c.ScrubMillis, c.ScrubRate = 0, f.size("scrub-rate", r.ScrubRate, 64<<10, 64<<30)
-	if !strings.EqualFold(r.ScrubInterval, "off") {
-		c.ScrubMillis = f.duration("scrub-interval", r.ScrubInterval, time.Second, 365*24*time.Hour).Milliseconds()
-	}
+	c.ScrubRate = f.size("scrub-rate", r.ScrubRate, 64<<10, 64<<30)
+	c.ScrubMillis = f.millisOrOff("scrub-interval", r.ScrubInterval, time.Second, 365*24*time.Hour)
+	c.ScriptMillis = f.millisOrOff("script-time", r.ScriptTime, 10*time.Millisecond, 24*time.Hour)
 	return c
 }
 

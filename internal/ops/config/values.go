@@ -72,6 +72,16 @@ func (f *validator) duration(setting, text string, low, high time.Duration) time
 	return d
 }
 
+func isOff(text string) bool { return strings.EqualFold(text, "off") }
+
+// millisOrOff parses a duration into milliseconds. It returns 0 for off.
+func (f *validator) millisOrOff(setting, text string, low, high time.Duration) int64 {
+	if isOff(text) {
+		return 0
+	}
+	return f.duration(setting, text, low, high).Milliseconds()
+}
+
 func (f *validator) size(setting, text string, low, high int64) int64 {
 	n, ok := size.Parse(text)
 	if !ok || n < low || n > high {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/distributedstorage/ds/internal/command/acl"
 	"github.com/distributedstorage/ds/internal/ops/health"
@@ -35,23 +36,29 @@ type ownSettings struct {
 func readSettings(c *router.Config, secret []byte) *ownSettings {
 	number := func(n int64) string { return strconv.FormatInt(n, 10) }
 	s := &ownSettings{values: map[string]string{
-		"clients":           map[bool]string{true: "on", false: "off"}[c.Clients != ""],
-		"cluster":           strconv.FormatBool(c.Cluster),
-		"sentinel":          map[bool]string{true: "on", false: "off"}[c.Sentinel != ""],
-		"databases":         number(int64(c.Core.Geometry.Databases)),
-		"durability":        c.Core.Durability.String(),
-		"max-clients":       strconv.Itoa(c.MaxClients),
-		"max-key":           strconv.Itoa(c.MaxKey),
-		"max-value":         number(c.Core.MaxValue),
-		"maxmemory":         number(c.Limit.Bytes),
-		"maxmemory-policy":  c.Limit.Policy.String(),
-		"script-bytes":      fmt.Sprint(c.Script.Bytes),
-		"script-operations": fmt.Sprint(c.Script.Steps),
-		"protected-mode":    strconv.FormatBool(c.ProtectedMode),
-		"tls-auth-clients":  clientAuth(c),
-		"requirepass":       unset,
-		"users-file":        unset,
+		"clients":              map[bool]string{true: "on", false: "off"}[c.Clients != ""],
+		"cluster":              strconv.FormatBool(c.Cluster),
+		"sentinel":             map[bool]string{true: "on", false: "off"}[c.Sentinel != ""],
+		"databases":            number(int64(c.Core.Geometry.Databases)),
+		"durability":           c.Core.Durability.String(),
+		"max-clients":          strconv.Itoa(c.MaxClients),
+		"max-key":              strconv.Itoa(c.MaxKey),
+		"max-value":            number(c.Core.MaxValue),
+		"maxmemory":            number(c.Limit.Bytes),
+		"maxmemory-policy":     c.Limit.Policy.String(),
+		"script-time":          formatMillis(c.Core.ScriptMillis),
+		"busy-reply-threshold": formatMillis(c.BusyMillis),
+		"protected-mode":       strconv.FormatBool(c.ProtectedMode),
+		"tls-auth-clients":     clientAuth(c),
+		"requirepass":          unset,
+		"users-file":           unset,
 	}}
+	if c.Script.Bytes != 0 { // see reportedValue
+		s.values["script-bytes"] = number(c.Script.Bytes)
+	}
+	if c.Script.Steps != 0 {
+		s.values["script-operations"] = number(c.Script.Steps)
+	}
 	if c.Sentinel != "" {
 		s.values["sentinel-name"] = c.SentinelName
 	}
@@ -72,6 +79,13 @@ func readSettings(c *router.Config, secret []byte) *ownSettings {
 	}
 	s.open = c.Password == "" && users.NoAuthRequired()
 	return s
+}
+
+func formatMillis(n int64) string {
+	if n == 0 {
+		return "off"
+	}
+	return (time.Duration(n) * time.Millisecond).String()
 }
 
 // clientAuth returns the effective --tls-auth-clients. The leader terminates TLS for proxied clients too.
@@ -140,10 +154,10 @@ func compareSettings(states [raftcore.Members]*raftnode.State) (problems []healt
 func describeValues(states [raftcore.Members]*raftnode.State, name string) (text string, differ bool) {
 	var distinct, parts []string
 	for n, s := range states {
-		if s == nil || s.Settings[name] == "" {
+		if s == nil || reportedValue(s, name) == "" {
 			continue
 		}
-		value := s.Settings[name]
+		value := reportedValue(s, name)
 		if !slices.Contains(distinct, value) {
 			distinct = append(distinct, value)
 		}
@@ -153,4 +167,22 @@ func describeValues(states [raftcore.Members]*raftnode.State, name string) (text
 		parts = append(parts, fmt.Sprintf("router %d has %s", n, value))
 	}
 	return strings.Join(parts, ", "), len(distinct) > 1
+}
+
+// oldScriptDefaults are the script limits that release 0.3.0 reports if the operator has set none.
+var oldScriptDefaults = map[string]string{"script-bytes": "33554432", "script-operations": "500000"}
+
+// reportedValue returns a router's value of a setting, or "" if it is not to be compared. A router omits a
+// script limit that is off, because release 0.3.0 would report it as a difference from its own default
+// during a rolling upgrade.
+func reportedValue(s *raftnode.State, name string) string {
+	value := s.Settings[name]
+	oldDefault, isScriptLimit := oldScriptDefaults[name]
+	switch isOld := s.Settings["script-time"] == ""; {
+	case isScriptLimit && isOld && value == oldDefault:
+		return ""
+	case isScriptLimit && !isOld && value == "":
+		return "off"
+	}
+	return value
 }

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
+	"github.com/distributedstorage/ds/internal/command/script"
 	"github.com/distributedstorage/ds/internal/ops/health"
 	"github.com/distributedstorage/ds/internal/router"
 	"github.com/distributedstorage/ds/internal/router/raftcore"
@@ -32,6 +33,10 @@ func TestCompareSettings(t *testing.T) {
 		return stateOf(router.Config{UsersFile: path}, "secret")
 	}
 	password := func(p string) *raftnode.State { return stateOf(router.Config{Password: p}, "secret") }
+	operations := func(n int64) *raftnode.State { return stateOf(router.Config{Script: script.Limits{Steps: n}}, "") }
+	release030 := func(operations string) *raftnode.State {
+		return &raftnode.State{Open: true, Settings: map[string]string{"script-bytes": "33554432", "script-operations": operations}}
+	}
 	for _, c := range []struct {
 		states [raftcore.Members]*raftnode.State
 		want   string // a substring of the problems; empty if none is expected
@@ -44,6 +49,10 @@ func TestCompareSettings(t *testing.T) {
 		{[...]*raftnode.State{withUsers("user a\n"), withUsers("user b\n"), nil}, "differ in --users-file"},
 		{[...]*raftnode.State{withUsers("user default off\n"), withUsers("user a on >b\n"), nil}, "Router 1 has no password"},
 		{[...]*raftnode.State{password("a"), stateOf(router.Config{UsersFile: t.TempDir()}, ""), nil}, "router 1 has an unreadable file"},
+		{[...]*raftnode.State{operations(0), release030("500000"), nil}, ""},
+		{[...]*raftnode.State{operations(2000), release030("2000"), nil}, ""},
+		{[...]*raftnode.State{operations(0), release030("2000"), nil}, "router 0 has off, router 1 has 2000"},
+		{[...]*raftnode.State{operations(0), operations(500000), nil}, "router 0 has off, router 1 has 500000"},
 	} {
 		problems := compareSettings(c.states)
 		got := fmt.Sprint(problems)

@@ -14,7 +14,7 @@ var pageMetrics = []struct {
 }{
 	{newDesc("pages", "Pages of large collections, counting one replica."),
 		prometheus.GaugeValue, func(u *coord.PageUsage) int64 { return u.Pages }},
-	{newDesc("page_bytes", "Size of those pages; it is part of ds_held_bytes."),
+	{newDesc("page_bytes", "Size of the pages of large collections; it is part of ds_held_bytes."),
 		prometheus.GaugeValue, func(u *coord.PageUsage) int64 { return u.Bytes }},
 	{newDesc("page_garbage_bytes", "Estimated size of the pages that are known to be unused, and are not deleted yet."),
 		prometheus.GaugeValue, func(u *coord.PageUsage) int64 { return u.GarbageBytes }},

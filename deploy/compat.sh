@@ -8,6 +8,7 @@ cd "$(dirname "$0")/.."
 releases=(
 	0.1.0:63883a3e12bcc680ddb40dd4075ecf7fd0ef5720
 	0.2.0:2cb01e9eb4ee93bd8685c44e0254323f0bc78720
+	0.3.0:69527199e72b54188370612d032411c74dad9385
 )
 apidiff=golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 module=github.com/distributedstorage/ds

@@ -14,9 +14,11 @@ import (
 	"testing"
 
 	"github.com/klauspost/compress/zstd"
+	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/test/sampledata"
 )
 
 // To write a new sample, put TMPDIR on a 32 MiB file system, so that servers checkpoint early, and run:
@@ -45,7 +47,24 @@ func TestVolumesOfAllFormats(t *testing.T) {
 				}
 			}
 			c.AssertEverywhere(samplePairs(c)...)
+			if name := filepath.Base(file); name != "0.1.0.tar.zst" && name != "0.2.0.tar.zst" {
+				checkAllTypes(t, c)
+			}
 		})
+	}
+}
+
+// checkAllTypes reads a sample's collections with each server stopped in turn, so that each replica serves.
+func checkAllTypes(t *testing.T, c *embedtest.Cluster) {
+	for n := range 3 {
+		c.StopServer(n)
+		db := redis.NewClient(&redis.Options{Addr: c.Addr()})
+		sampledata.AllTypes("replicated").Check(t, db)
+		sampledata.AllTypes("hinted").Check(t, db)
+		sampledata.LoadedScript().Check(t, db)
+		check(t, db.Close())
+		c.StopAll() // empties the router's page cache
+		c.StartAll()
 	}
 }
 
@@ -74,6 +93,10 @@ func writeSample(t *testing.T, file string) {
 	flushAll(t, c)
 	set(t, c, 0, c.Key(0, 2, 50), "deleted")
 	pairs := samplePairs(c)[2:]
+	db := redis.NewClient(&redis.Options{Addr: c.Addr()})
+	defer db.Close()
+	sampledata.AllTypes("replicated").Write(t, db)
+	sampledata.LoadedScript().Write(t, db)
 	half := len(pairs) / 2
 	for _, p := range pairs[:half] {
 		set(t, c, 0, p.Key, string(p.Value))
@@ -90,6 +113,7 @@ func writeSample(t *testing.T, file string) {
 	for _, p := range pairs[half:] {
 		set(t, c, 0, p.Key, string(p.Value))
 	}
+	sampledata.AllTypes("hinted").Write(t, db)
 	c.StopAll()
 	pack(t, filepath.Dir(c.Dir(0)), file)
 }

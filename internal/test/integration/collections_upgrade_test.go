@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/test/sampledata"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -56,9 +58,34 @@ func knowsGroups(t *testing.T) bool {
 	return strings.Contains(help(t, binariesOf(lastRelease(t)).Router), "--routers")
 }
 
+// knowsCollections reports whether the last release is 0.3.0 or later.
+func knowsCollections(t *testing.T) bool {
+	_, err := os.Stat(filepath.Join(lastRelease(t), "internal/kv/tree"))
+	return err == nil
+}
+
+// exchangeAllTypes writes data of every type, replaces programs, and reads the data. With a release that has
+// only strings, it just replaces the programs.
+func (s *scenario) exchangeAllTypes(prefix string, replace func()) {
+	s.Helper()
+	if !knowsCollections(s.T) {
+		replace()
+		return
+	}
+	data := sampledata.AllTypes(prefix)
+	data.Write(s, sampleDatabase(s.T, s.Clients()))
+	replace()
+	db := sampleDatabase(s.T, s.Clients())
+	data.Check(s, db)
+	data.Delete(s, db)
+}
+
 // The first collection waits for the last server's upgrade. Afterwards there is no way back.
 func TestLastReleaseAndFirstCollection(t *testing.T) {
 	old := binariesOf(lastRelease(t))
+	if knowsCollections(t) {
+		t.Skip("that release has collections")
+	}
 	runScenarioWith(t, old, func(s *scenario) {
 		s.replaceRouter(binaries)
 		s.awaitRefusedCollection("server 0, server 1, server 2")
@@ -91,8 +118,8 @@ func TestLastReleaseAndFirstCollection(t *testing.T) {
 // The first collection also waits for the last of three routers.
 func TestLastReleaseRouterAndFirstCollection(t *testing.T) {
 	old := binariesOf(lastRelease(t))
-	if !knowsGroups(t) {
-		t.Skip("that release has one router")
+	if !knowsGroups(t) || knowsCollections(t) {
+		t.Skip("that release has one router, or collections")
 	}
 	runOn(t, startGroup(t), func(s *scenario) {
 		s.moveLead(0)

@@ -35,16 +35,20 @@ func TestUpgradeAndBack(t *testing.T) {
 	old := binariesOf(lastRelease(t))
 	runScenarioWith(t, old, func(s *scenario) {
 		before := s.commands()
-		s.replaceServers(binaries)
-		s.replaceRouter(binaries)
+		s.exchangeAllTypes("upgraded", func() {
+			s.replaceServers(binaries)
+			s.replaceRouter(binaries)
+		})
 		known := s.commands()
 		for name := range before {
 			if !known[name] {
 				t.Errorf("the command %s is gone", name)
 			}
 		}
-		s.replaceRouter(old)
-		s.replaceServers(old)
+		s.exchangeAllTypes("downgraded", func() {
+			s.replaceRouter(old)
+			s.replaceServers(old)
+		})
 	})
 }
 

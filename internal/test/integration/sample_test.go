@@ -7,12 +7,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/sampledata"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -24,8 +26,8 @@ var sampleRelease = flag.String("write", "", "write the volumes of three routers
 const sampleKeys = 200
 
 // The samples in testdata/volumes are the volumes of three routers and four servers, as a release left
-// them: resized, with writes pending for one server, a changed setting and users. Never regenerate a
-// sample: if this test fails, existing stores cannot be opened.
+// them: resized, with writes pending for one server, a changed setting and users. Since 0.3.0 they hold every
+// type. Never regenerate a sample: if this test fails, existing stores cannot be opened.
 func TestSampleOfThreeRouters(t *testing.T) {
 	t.Parallel()
 	if *sampleRelease != "" {
@@ -36,38 +38,66 @@ func TestSampleOfThreeRouters(t *testing.T) {
 		t.Fatal("there is no sample")
 	}
 	for _, file := range files {
-		dir := t.TempDir()
-		runTar(t, "-xJf", file, "-C", dir)
-		s := startSampleStore(t, binaries, dir)
-		must(t, testbed.WaitConverged(s.ctx, s.client, time.Now(), waitTimeout))
-		for i := range sampleKeys {
-			want := fmt.Sprint("value ", i)
-			if i == 0 {
-				want = "" // deleted
+		release := strings.TrimSuffix(filepath.Base(file), ".tar.xz")
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			runTar(t, "-xJf", file, "-C", dir)
+			s := startSampleStore(t, binaries, dir)
+			must(t, testbed.WaitConverged(s.ctx, s.client, time.Now(), waitTimeout))
+			s.checkSampleStrings()
+			if release == "0.2.0" {
+				// The sample has the user of ACL SETUSER unreadable on "(~bar))", which that release accepted.
+				s.awaitLog(s.leader(), "a stored user or setting was not loaded")
+			} else {
+				s.checkSampleTypes()
 			}
-			if got, err := s.client.Get(s.ctx, fmt.Sprint("key-", i)).Result(); got != want || err != nil && err != redis.Nil {
-				t.Fatalf("%s: key %d is %q, %v", file, i, got, err)
-			}
-		}
-		for want, command := range map[string][]any{
-			"[app default]":            {"ACL", "USERS"},
-			"OK":                       {"ACL", "DRYRUN", "app", "GET", "app:1"},
-			"map[timeout:86400]":       {"CONFIG", "GET", "timeout"},
-			"4102444800":               {"EXPIRETIME", "key-1"},
-			fmt.Sprint(sampleKeys - 1): {"DBSIZE"},
-		} {
-			if got, err := s.client.Do(s.ctx, command...).Result(); fmt.Sprint(got) != want {
-				t.Errorf("%s: %v gives %v, %v, want %s", file, command, got, err, want)
-			}
-		}
-		s.awaitLog(s.leader(), "a stored user or setting was not loaded")
-		must(t, s.Stop())
+			must(t, s.Stop())
+		})
 	}
+}
+
+func (s *scenario) checkSampleStrings() {
+	for i := range sampleKeys {
+		want := fmt.Sprint("value ", i)
+		if i == 0 {
+			want = "" // deleted
+		}
+		if got, err := s.client.Get(s.ctx, fmt.Sprint("key-", i)).Result(); got != want || err != nil && err != redis.Nil {
+			s.Fatalf("key %d is %q, %v", i, got, err)
+		}
+	}
+	for want, command := range map[string][]any{
+		"[app default]":            {"ACL", "USERS"},
+		"OK":                       {"ACL", "DRYRUN", "app", "GET", "app:1"},
+		"map[timeout:86400]":       {"CONFIG", "GET", "timeout"},
+		"4102444800":               {"EXPIRETIME", "key-1"},
+		fmt.Sprint(sampleKeys - 1): {"DBSIZE"},
+	} {
+		if got, err := s.client.Do(s.ctx, command...).Result(); fmt.Sprint(got) != want {
+			s.Errorf("%v gives %v, %v, want %s", command, got, err, want)
+		}
+	}
+}
+
+// sampleDatabase returns a client of the database that holds the sets of package sampledata.
+func sampleDatabase(t *testing.T, address string) *redis.Client {
+	db := load.Client(address, 9)
+	t.Cleanup(func() { db.Close() })
+	return db.WithTimeout(waitTimeout)
+}
+
+func (s *scenario) checkSampleTypes() {
+	db := sampleDatabase(s.T, s.Clients())
+	sampledata.AllTypes("replicated").Check(s, db)
+	sampledata.AllTypes("hinted").Check(s, db)
+	sampledata.LoadedScript().Check(s, db)
 }
 
 func startSampleStore(t *testing.T, b testbed.Binaries, dir string) *scenario {
 	t.Helper()
-	store, err := testbed.NewGroup(b, dir, timings...)
+	// 4 MiB is the default of a router with 128 MiB, and of package embed.
+	store, err := testbed.NewGroup(b, dir, append([]string{"--max-value", "4MiB"}, timings...)...)
 	must(t, err)
 	s := &scenario{T: t, Processes: store, ctx: context.Background(), client: load.Client(store.Clients(), 0)}
 	t.Cleanup(func() { s.dumpLogs(); s.client.Close(); store.Close() })
@@ -84,6 +114,13 @@ func writeGroupSample(t *testing.T, file string) {
 	dir := t.TempDir()
 	s := startSampleStore(t, binariesOf(lastRelease(t)), dir)
 	do := func(args ...any) { t.Helper(); must(t, s.client.Do(s.ctx, args...).Err()) }
+	db := sampleDatabase(t, s.Clients())
+	s.routersCaughtUp()
+	sampledata.AllTypes("replicated").Write(t, db)
+	sampledata.LoadedScript().Write(t, db)
+	if *sampleRelease == "0.3.0" {
+		sampledata.Oversized().Write(t, db)
+	}
 	for i := range sampleKeys {
 		if i == sampleKeys/2 {
 			do("DS", "RESIZE", 4)
@@ -91,12 +128,12 @@ func writeGroupSample(t *testing.T, file string) {
 			must(t, s.Servers[1].Stop())
 			do("CONFIG", "SET", "timeout", 86400)
 			do("ACL", "SETUSER", "app", "on", ">word", "~app:*", "+@read")
-			do("ACL", "SETUSER", "unreadable", "on", "(~bar))") // release 0.2.0 stores it, and can't load it
 			do("DEL", "key-0")
 			do("EXPIREAT", "key-1", 4102444800)
 		}
 		do("SET", fmt.Sprint("key-", i), fmt.Sprint("value ", i))
 	}
+	sampledata.AllTypes("hinted").Write(t, db)
 	s.routersCaughtUp()
 	s.Close()
 	must(t, os.MkdirAll(filepath.Dir(file), 0o755))

@@ -163,10 +163,10 @@ var commandMixes = []commandMix{
 
 // headMixes are the mixes in which HEAD is a client's command. In the others it stands for a listing.
 var headMixes = []commandMix{
-	{{Cmd: command.Get}, {Cmd: Head}, {Cmd: Head}, {Cmd: command.Set}, {Cmd: command.Set, Flags: command.NX}, {Cmd: command.Append}, {Cmd: command.Del}},
+	{{Cmd: command.Get}, {Cmd: Head}, {Cmd: Head}, {Cmd: command.Set}, {Cmd: command.Set, Args: command.Args{Flags: command.NX}}, {Cmd: command.Append}, {Cmd: command.Del}},
 	{
-		{Cmd: command.Get}, {Cmd: Head}, {Cmd: Head}, {Cmd: command.Set}, {Cmd: command.Set, Flags: command.PX, N: 5},
-		{Cmd: command.PExpire, Flags: command.PX, N: 3}, {Cmd: command.PExpire, Flags: command.PX, N: 30}, {Cmd: command.Del},
+		{Cmd: command.Get}, {Cmd: Head}, {Cmd: Head}, {Cmd: command.Set}, {Cmd: command.Set, Args: command.Args{Flags: command.PX, N: 5}},
+		{Cmd: command.PExpire, Args: command.Args{Flags: command.PX, N: 3}}, {Cmd: command.PExpire, Args: command.Args{Flags: command.PX, N: 30}}, {Cmd: command.Del},
 	},
 }
 

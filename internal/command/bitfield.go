@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
@@ -103,7 +104,7 @@ func parseOverflow(word []byte) (o overflow, ok bool) {
 
 // parse parses an operation's type, offset and operand. It returns an error reply, or "".
 func (o *fieldOp) parse(words [][]byte) string {
-	kind, ok := CString(words[0]), false
+	kind, ok := spec.CString(words[0]), false
 	if len(kind) > 0 {
 		o.signed = kind[0] == 'i'
 		o.bits, ok = ParseInt(kind[1:])

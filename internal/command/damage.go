@@ -10,7 +10,7 @@ var (
 	// Check implements DS CHECK. It replies with the number of members and the number of lost pages.
 	Check = &Command{Name: "ds|check", Needs: Value, NoTouch: true, Run: onAnyCollection(check)}
 	// Salvage implements DS SALVAGE. It replies with the number of members before and after.
-	Salvage = &Command{Name: "ds|salvage", Needs: Value, NoTouch: true, writes: true, Run: onAnyCollection(salvage)}
+	Salvage = &Command{Name: "ds|salvage", Needs: Value, NoTouch: true, Row: writer, Run: onAnyCollection(salvage)}
 )
 
 // onAnyCollection wraps a handler whose reply is the number of members followed by its result.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command/geo"
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
@@ -45,7 +46,7 @@ func formatDegrees(f float64) string {
 
 // parseUnit returns the length of a unit in meters. text is an error reply, or "".
 func parseUnit(word []byte) (meters float64, text string) {
-	switch strings.ToLower(Clip(word, 3)) {
+	switch strings.ToLower(spec.Clip(word, 3)) {
 	case "m":
 		return 1, ""
 	case "km":

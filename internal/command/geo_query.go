@@ -30,19 +30,6 @@ type geoQuery struct {
 	any                             bool  // the search ends after count matches
 }
 
-// geoDestination returns a function for Metadata.StoreKey. from is the index of the first option.
-func geoDestination(from int) func(argv [][]byte) int {
-	return func(argv [][]byte) (at int) {
-		for i := from; i+1 < len(argv); i++ {
-			if EqualFold(argv[i], "store") || EqualFold(argv[i], "storedist") {
-				i++
-				at = i
-			}
-		}
-		return at
-	}
-}
-
 // parse parses the arguments after the key of the index c. It returns an error reply, or "".
 func (q *geoQuery) parse(args [][]byte, c *tree.Collection) (text string) {
 	switch q.form {

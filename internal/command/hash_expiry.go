@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
@@ -255,7 +256,7 @@ func (o *hsetexOptions) parse(args [][]byte, now int64, e *Env) (text string) {
 		case present:
 			o.condition = XX
 		default:
-			return "ERR unknown argument: " + Clip(args[0], maxQuotedArg)
+			return "ERR unknown argument: " + spec.Clip(args[0], spec.MaxQuotedArg)
 		}
 	}
 	if text != "" {
@@ -309,7 +310,7 @@ func hsetEX(r *Record, args [][]byte, e *Env) Reply {
 const purgeBatch = 128
 
 // PurgeFields removes some of a hash's expired fields. The router runs it itself: see package pages.
-var PurgeFields = &Command{Name: "purge-fields", Metadata: Metadata{Group: "hash"}, Needs: Value, NoTouch: true, writes: true, Run: purgeFields}
+var PurgeFields = &Command{Name: "purge-fields", Row: spec.Row{Group: "hash", Flags: spec.Write}, Needs: Value, NoTouch: true, Run: purgeFields}
 
 func purgeFields(r *Record, a *Args, e *Env) Reply {
 	r.beginEvents(a)

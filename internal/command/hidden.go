@@ -10,7 +10,7 @@ import (
 // The router runs the commands in this file itself, to maintain large collections. See package pages.
 
 // PutHidden writes a page or an anchor. With the flag NX, it keeps an existing record. Args.N is a kv.Growth.
-var PutHidden = &Command{Name: "put-hidden", writes: true, Run: func(r *Record, a *Args, e *Env) Reply {
+var PutHidden = &Command{Name: "put-hidden", Row: writer, Run: func(r *Record, a *Args, e *Env) Reply {
 	if a.Flags&NX == 0 || !r.Live {
 		r.put(a.Value, 0, e)
 		r.Growth = kv.Growth(a.N)
@@ -19,10 +19,10 @@ var PutHidden = &Command{Name: "put-hidden", writes: true, Run: func(r *Record, 
 }}
 
 // EraseHidden deletes a page or an anchor without reading it.
-var EraseHidden = &Command{Name: "erase-hidden", writes: true, Run: del}
+var EraseHidden = &Command{Name: "erase-hidden", Row: writer, Run: del}
 
 // EraseAnchor deletes an anchor if its value equals Args.Value. It replies with the number of deletions.
-var EraseAnchor = &Command{Name: "erase-anchor", Needs: Value, writes: true, Run: func(r *Record, a *Args, e *Env) Reply {
+var EraseAnchor = &Command{Name: "erase-anchor", Needs: Value, Row: writer, Run: func(r *Record, a *Args, e *Env) Reply {
 	if !r.Live || !bytes.Equal(r.Value, a.Value) {
 		return intReply(0)
 	}
@@ -30,7 +30,7 @@ var EraseAnchor = &Command{Name: "erase-anchor", Needs: Value, writes: true, Run
 }}
 
 // Swap rewrites the record of a paged collection, if a checkpoint allows truncating its log.
-var Swap = &Command{Name: "swap", Needs: Value, NoTouch: true, writes: true, Run: func(r *Record, _ *Args, e *Env) Reply {
+var Swap = &Command{Name: "swap", Needs: Value, NoTouch: true, Row: writer, Run: func(r *Record, _ *Args, e *Env) Reply {
 	if r.Tree() == 0 {
 		return Reply{Kind: OK}
 	}

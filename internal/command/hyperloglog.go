@@ -12,7 +12,7 @@ var (
 	_ = register(Command{Name: "pfadd", Event: "pfadd", Needs: Value, Parse: pfaddArgs, Run: pfadd})
 	_ = register(Command{Name: "pfmerge", Event: "pfadd", Needs: Value, RunAll: pfmerge})
 	// PFCOUNT counts as a write, as in Redis, because it stores its result in the sketch.
-	_ = register(Command{Name: "pfcount", Needs: Value, RunAll: pfcount, writes: true})
+	_ = register(Command{Name: "pfcount", Needs: Value, RunAll: pfcount})
 )
 
 const (

@@ -1,5 +1,7 @@
 package command
 
+import "github.com/distributedstorage/ds/internal/command/spec"
+
 // Change describes a command's effect on one key, for keyspace notifications and client-side cache
 // invalidation.
 type Change struct {
@@ -85,7 +87,7 @@ func (c *Change) Events(list []Event) []Event {
 	if class, ok := collectionClasses[c.Command.Group]; ok {
 		return c.collectionEvents(list, class)
 	}
-	if c.Command.Name == "sort" {
+	if c.Command.Is(spec.Sorts) {
 		return c.collectionEvents(list, 'l')
 	}
 	class, sets := byte('$'), c.Command.Event != ""

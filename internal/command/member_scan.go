@@ -6,6 +6,7 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
@@ -19,7 +20,7 @@ const maxScanBytes = 4 << 20
 // ParseCursor parses the cursor of SCAN and its variants like C's strtoul, but rejects leading spaces. An
 // empty cursor is 0.
 func ParseCursor(b []byte) (uint64, bool) {
-	b = CString(b)
+	b = spec.CString(b)
 	if len(b) == 0 {
 		return 0, true
 	}
@@ -27,7 +28,7 @@ func ParseCursor(b []byte) (uint64, bool) {
 	if negative || b[0] == '+' {
 		b = b[1:]
 	}
-	u, ok := ParseDigits(b)
+	u, ok := spec.ParseDigits(b)
 	if negative {
 		u = -u
 	}
@@ -139,9 +140,9 @@ func (s *memberScan) visit(item tree.Item, e *Env) {
 	matches, member := true, memberOf(item.Key)
 	if string(s.pattern) != "*" && !s.timedOut {
 		var ok bool
-		matches, ok = Match(s.pattern, member)
+		matches, ok = spec.Match(s.pattern, member)
 		s.timedOut = !ok
-		e.Trees.Charge(min(len(s.pattern)*len(member), maxGlobSteps) / 64)
+		e.Trees.Charge(min(len(s.pattern)*len(member), spec.MaxGlobSteps) / 64)
 	}
 	if matches {
 		s.add(&s.found, item)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
@@ -175,7 +176,7 @@ type syntaxFuzzer struct {
 
 func (f *syntaxFuzzer) pick(words ...string) string { return words[f.IntN(len(words))] }
 
-func (f *syntaxFuzzer) drawArgs(words []string, args []Arg) []string {
+func (f *syntaxFuzzer) drawArgs(words []string, args []spec.Arg) []string {
 	numKeys := 1 + f.IntN(3)
 	if len(args) > 0 && args[0].Name == "numfields" {
 		numKeys = 1 + f.IntN(40)
@@ -211,7 +212,7 @@ func (f *syntaxFuzzer) drawArgs(words []string, args []Arg) []string {
 	return words
 }
 
-func (f *syntaxFuzzer) drawWord(a *Arg) string {
+func (f *syntaxFuzzer) drawWord(a *spec.Arg) string {
 	number := strconv.Itoa(f.IntN(150))
 	switch {
 	case a.Type == "key" && f.IntN(30) == 0:
@@ -241,7 +242,7 @@ func (f *syntaxFuzzer) drawWord(a *Arg) string {
 // that are often missing. It neither panics nor loops in the runs that lack pages.
 func TestMissingPagesDoNotChangeResults(t *testing.T) {
 	commands := slices.DeleteFunc(slices.Clone(Table), func(c *Command) bool { return !c.OnCollection() || c.Group == "stream" })
-	fillers := slices.DeleteFunc(slices.Clone(commands), func(c *Command) bool { return !hasWord("hset sadd rpush zadd", c.Name) })
+	fillers := slices.DeleteFunc(slices.Clone(commands), func(c *Command) bool { return !slices.Contains([]string{"hset", "sadd", "rpush", "zadd"}, c.Name) })
 	for seed := range uint64(6) {
 		f := syntaxFuzzer{Rand: rand.New(rand.NewPCG(seed, 0))}
 		cfg := tree.Config{

@@ -1,6 +1,10 @@
 package command
 
-import "math"
+import (
+	"math"
+
+	"github.com/distributedstorage/ds/internal/command/spec"
+)
 
 // This file parses command arguments. Parsing happens before any record is read, so an invalid argument is
 // rejected immediately.
@@ -22,7 +26,7 @@ func (c *Command) ParseArgs(argv [][]byte, a *Args, databases int) string {
 func (c *Command) parseArgs(argv [][]byte, a *Args) string {
 	*a = Args{}
 	if c.NumKeys > 0 {
-		if text := c.checkNumKeys(argv); text != "" {
+		if text := c.CheckNumKeys(argv); text != "" {
 			return text
 		}
 	}
@@ -267,7 +271,7 @@ func expireOptions(args [][]byte) (f Flag, text string) {
 		case EqualFold(a, "lt"):
 			f |= LT
 		default:
-			return 0, "ERR Unsupported option " + Clip(a, maxQuotedArg)
+			return 0, "ERR Unsupported option " + spec.Clip(a, spec.MaxQuotedArg)
 		}
 	}
 	if f&NX != 0 && f&(XX|GT|LT) != 0 {

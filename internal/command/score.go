@@ -6,6 +6,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 // strtod parses a number as the C function does, except that the number must be the whole text and must not
@@ -38,7 +40,7 @@ func parseScore(text []byte) (float64, bool) {
 // parseScoreBound parses an end of a range of scores. Redis is more lenient here than with a score: it
 // accepts leading white space, an empty text and a number that is out of range.
 func parseScoreBound(text []byte) (score float64, exclusive, ok bool) {
-	if text, exclusive = bytes.CutPrefix(CString(text), []byte("(")); len(text) == 0 {
+	if text, exclusive = bytes.CutPrefix(spec.CString(text), []byte("(")); len(text) == 0 {
 		return 0, exclusive, true
 	}
 	score, _, ok = strtod(bytes.TrimLeft(text, " \t\n\v\f\r"))

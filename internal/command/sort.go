@@ -6,6 +6,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
@@ -195,7 +196,7 @@ func (s *sortRun) weighElements(lacksWeights *bool) iter.Seq[sortItem] {
 
 // parseSortWeight parses a number as leniently as SORT does: it may be empty, or begin with white space.
 func parseSortWeight(text []byte) (weight float64, ok bool) {
-	if text = CString(text); len(text) == 0 {
+	if text = spec.CString(text); len(text) == 0 {
 		return 0, true
 	}
 	return parseScore(bytes.TrimLeft(text, " \t\n\v\f\r"))

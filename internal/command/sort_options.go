@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/kv/hashslot"
 )
 
@@ -15,11 +16,11 @@ type sortOptions struct {
 	by                *keyPattern
 	gets              []keyPattern
 	storeAt           int // the index of the destination in the arguments plus 1, or 0
-	patterns          []SortPattern
+	patterns          []sortPattern
 }
 
-// SortPattern is an option of SORT that needs permission to read any key: GET, or BY with a *.
-type SortPattern struct {
+// sortPattern is an option of SORT that needs permission to read any key: GET, or BY with a *.
+type sortPattern struct {
 	Option  string // "BY" or "GET"
 	Pattern []byte
 }
@@ -45,13 +46,13 @@ func (o *sortOptions) parse(args [][]byte, mayStore bool) string {
 		case EqualFold(word, "by") && left >= 1:
 			i++
 			if o.by = new(parseKeyPattern(args[i])); o.by.namesKey {
-				o.patterns = append(o.patterns, SortPattern{"BY", args[i]})
+				o.patterns = append(o.patterns, sortPattern{"BY", args[i]})
 			} else {
 				o.unsorted = true
 			}
 		case EqualFold(word, "get") && left >= 1:
 			i++
-			o.gets, o.patterns = append(o.gets, parseKeyPattern(args[i])), append(o.patterns, SortPattern{"GET", args[i]})
+			o.gets, o.patterns = append(o.gets, parseKeyPattern(args[i])), append(o.patterns, sortPattern{"GET", args[i]})
 		default:
 			return ErrSyntax
 		}
@@ -59,30 +60,17 @@ func (o *sortOptions) parse(args [][]byte, mayStore bool) string {
 	return ""
 }
 
-// sortDestination implements Metadata.StoreKey.
-func sortDestination(argv [][]byte) int {
+// sortPatterns returns the patterns of a SORT or SORT_RO command, up to its first invalid argument.
+func sortPatterns(argv [][]byte) []sortPattern {
 	var o sortOptions
-	if o.parse(argv[2:], true); o.storeAt == 0 {
-		return 0
-	}
-	return 1 + o.storeAt
-}
-
-// SortPatterns returns the patterns of a SORT or SORT_RO command, up to its first invalid argument. It
-// returns nil for other commands. argv must satisfy the arity.
-func SortPatterns(name string, argv [][]byte) []SortPattern {
-	if name != "sort" && name != "sort_ro" {
-		return nil
-	}
-	var o sortOptions
-	o.parse(argv[2:], name == "sort")
+	o.parse(argv[2:], true)
 	return o.patterns
 }
 
-// CheckSortSlots returns the error reply for a SORT that a cluster does not allow, or "". A pattern needs the
+// checkSortSlots returns the error reply for a SORT that a cluster does not allow, or "". A pattern needs the
 // hash tag of the sorted key's slot before its *.
-func CheckSortSlots(name string, argv [][]byte) string {
-	for _, option := range SortPatterns(name, argv) {
+func checkSortSlots(argv [][]byte) string {
+	for _, option := range sortPatterns(argv) {
 		p := parseKeyPattern(option.Pattern)
 		_, rest, _ := bytes.Cut(p.prefix, []byte("{"))
 		if p.namesKey && (bytes.IndexByte(rest, '}') < 1 || hashslot.Of(p.prefix) != hashslot.Of(argv[1])) {
@@ -94,7 +82,7 @@ func CheckSortSlots(name string, argv [][]byte) string {
 
 // sortFindsKeys implements Command.FindsKeys.
 func sortFindsKeys(argv [][]byte) bool {
-	return slices.ContainsFunc(SortPatterns("sort", argv), func(p SortPattern) bool { return parseKeyPattern(p.Pattern).namesKey })
+	return slices.ContainsFunc(sortPatterns(argv), func(p sortPattern) bool { return parseKeyPattern(p.Pattern).namesKey })
 }
 
 // keyPattern is a parsed argument of BY or GET: "#", "prefix*suffix" or "prefix*suffix->field". Any other
@@ -106,7 +94,7 @@ type keyPattern struct {
 
 // parseKeyPattern looks for the special characters only up to the first zero byte, as Redis does.
 func parseKeyPattern(pattern []byte) keyPattern {
-	text := CString(pattern)
+	text := spec.CString(pattern)
 	star := bytes.IndexByte(text, '*')
 	if star < 0 {
 		return keyPattern{self: string(text) == "#"}

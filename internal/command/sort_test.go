@@ -55,7 +55,7 @@ func TestSortInCluster(t *testing.T) {
 		for word := range strings.FieldsSeq("sort {a}list " + options) {
 			argv = append(argv, []byte(word))
 		}
-		if text := CheckSortSlots("sort", argv); (text == "") != allowed {
+		if text := checkSortSlots(argv); (text == "") != allowed {
 			t.Errorf("%s: %q", options, text)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
@@ -63,7 +64,7 @@ func (end *spanEnd) parseScore(word []byte, upper bool) bool {
 }
 
 func (end *spanEnd) parseLex(word []byte, upper bool) bool {
-	if sign := string(CString(word)); sign == "-" || sign == "+" {
+	if sign := string(spec.CString(word)); sign == "-" || sign == "+" {
 		end.last = sign == "+"
 		return true
 	}

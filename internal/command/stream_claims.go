@@ -3,6 +3,7 @@ package command
 import (
 	"math"
 
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
@@ -81,7 +82,7 @@ func (c *streamClaim) parseOptions(args [][]byte) string {
 				return errStreamID
 			}
 		default:
-			return "ERR Unrecognized XCLAIM option '" + Clip(args[0], maxQuotedName) + "'"
+			return "ERR Unrecognized XCLAIM option '" + spec.Clip(args[0], maxQuotedName) + "'"
 		}
 		if args = args[1:]; !ok {
 			return "ERR Invalid " + option + " option argument for XCLAIM"

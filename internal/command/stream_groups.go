@@ -3,6 +3,8 @@ package command
 import (
 	"strconv"
 	"strings"
+
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 // This file implements XGROUP, XACK and XPENDING.
@@ -24,16 +26,16 @@ const errGroupNeedsKey = "ERR The XGROUP subcommand requires the key to exist. "
 const maxQuotedName = 1024
 
 func noKeyOrGroup(key, group []byte) string {
-	return "NOGROUP No such key '" + Clip(key, maxQuotedName) + "' or consumer group '" + Clip(group, maxQuotedName) + "'"
+	return "NOGROUP No such key '" + spec.Clip(key, maxQuotedName) + "' or consumer group '" + spec.Clip(group, maxQuotedName) + "'"
 }
 
 func noGroupInKey(key, group []byte) string {
-	return "NOGROUP No such consumer group '" + Clip(group, maxQuotedName) + "' for key name '" + Clip(key, maxQuotedName) + "'"
+	return "NOGROUP No such consumer group '" + spec.Clip(group, maxQuotedName) + "' for key name '" + spec.Clip(key, maxQuotedName) + "'"
 }
 
 // subcommandSyntax returns the error for a subcommand with invalid options.
 func subcommandSyntax(parent string, subcommand []byte) string {
-	return "ERR unknown subcommand or wrong number of arguments for '" + Clip(subcommand, maxQuotedArg) + "'. Try " +
+	return "ERR unknown subcommand or wrong number of arguments for '" + spec.Clip(subcommand, spec.MaxQuotedArg) + "'. Try " +
 		strings.ToUpper(parent) + " HELP."
 }
 

@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"math"
 	"strconv"
+
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 // streamID identifies an entry of a stream: Unix milliseconds and a sequence number.
@@ -76,7 +78,7 @@ const maxIDText = 127
 
 // parseStreamID parses "ms-seq", or "ms" with a default for the sequence number.
 func parseStreamID(text []byte, defaultSeq uint64) (id streamID, ok bool) {
-	ms, seq, hasSeq := bytes.Cut(CString(text), []byte("-"))
+	ms, seq, hasSeq := bytes.Cut(spec.CString(text), []byte("-"))
 	if id.ms, ok = parseIDPart(ms); !ok || len(text) > maxIDText {
 		return id, false
 	}
@@ -89,7 +91,7 @@ func parseStreamID(text []byte, defaultSeq uint64) (id streamID, ok bool) {
 // parseIDPart parses a number as strtoull does.
 func parseIDPart(text []byte) (uint64, bool) {
 	digits := bytes.TrimPrefix(bytes.TrimLeft(text, " \t\n\v\f\r"), []byte("+"))
-	n, ok := ParseDigits(digits)
+	n, ok := spec.ParseDigits(digits)
 	return n, ok && len(digits) > 0
 }
 

@@ -3,6 +3,8 @@ package command
 import (
 	"bytes"
 	"slices"
+
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 // This file implements XREAD and XREADGROUP. With BLOCK, their handlers do not wait either: they reply
@@ -47,9 +49,6 @@ func registerStreamRead(name string) *Command {
 	})
 }
 
-// ReadsStreams reports whether the command is XREAD or XREADGROUP.
-func (a *Metadata) ReadsStreams() bool { return a.StreamsFrom > 0 }
-
 // WaitsForEntries reports whether argv is a valid XREAD or XREADGROUP with BLOCK.
 func (c *Command) WaitsForEntries(argv [][]byte) bool {
 	read := streamRead{args: argv[1:]}
@@ -69,21 +68,6 @@ func (a *Args) ResumeRead(reply *Reply) {
 	if a.Flags |= resumed; len(reply.Bytes) > 0 {
 		a.Value = bytes.Clone(reply.Bytes)
 	}
-}
-
-// streamKeys returns the indexes [from, to) of the keys after STREAMS. They are empty if argv is invalid.
-func streamKeys(argv [][]byte) (from, to int) {
-	for i := 1; i < len(argv); i++ {
-		switch {
-		case EqualFold(argv[i], "group"):
-			i += 2
-		case EqualFold(argv[i], "count"), EqualFold(argv[i], "block"):
-			i++
-		case EqualFold(argv[i], "streams"):
-			return i + 1, i + 1 + (len(argv)-i-1)/2
-		}
-	}
-	return 0, 0
 }
 
 // streamRead is one run of XREAD or XREADGROUP.
@@ -209,7 +193,7 @@ func (o *streamRead) startOf(i int, r *Record, e *Env) (after streamID, failure 
 			return after, noKeyOrGroup(o.keys[i], o.group) + " in XREADGROUP with GROUP option"
 		}
 	}
-	switch text := string(CString(o.ids[i])); {
+	switch text := string(spec.CString(o.ids[i])); {
 	case o.grouped && (text == "$" || text == "+"):
 		return after, "ERR The " + text + " ID is meaningless in the context of XREADGROUP: you want to read the history of this " +
 			"consumer by specifying a proper ID, or use the > ID to get new messages. The " + text + " ID would just return an empty result set."

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 func expect(t *testing.T, name, got, want string) {
@@ -99,8 +99,7 @@ func TestCheck(t *testing.T) {
 		for _, word := range strings.Fields(strings.ReplaceAll(name, "|", " ") + " " + rest) {
 			argv = append(argv, []byte(word))
 		}
-		about := command.Describe(name)
-		reason, object := us.Find("u").Check(name, &about, argv)
+		reason, object := us.Find("u").Check(spec.Named(name), argv)
 		expect(t, c.rules+": "+c.call, strings.TrimSpace(reason.String()+" "+object), c.want)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 // Reason is the result of a permission check. If all selectors deny a command, the greatest Reason is
@@ -22,12 +22,12 @@ const (
 
 func (r Reason) String() string { return [...]string{"", "command", "key", "auth", "channel"}[r] }
 
-// Check checks a command against the user's permissions. name is in lower case, in the form "config|get"
-// for a subcommand. argv must satisfy the arity in c. object is the denied command, key or channel.
-func (u *User) Check(name string, c *command.Metadata, argv [][]byte) (reason Reason, object string) {
+// Check checks a command against the user's permissions. argv must satisfy the arity.
+// object is the denied command, key or channel.
+func (u *User) Check(c *spec.Row, argv [][]byte) (reason Reason, object string) {
 	last := 0
 	for _, s := range u.Selectors {
-		r, at := s.check(name, c, argv)
+		r, at := s.check(c, argv)
 		if r == Allowed {
 			return Allowed, ""
 		}
@@ -36,35 +36,35 @@ func (u *User) Check(name string, c *command.Metadata, argv [][]byte) (reason Re
 		}
 	}
 	if reason == DeniedCommand {
-		return reason, name
+		return reason, c.Name
 	}
 	return reason, string(argv[last])
 }
 
 // check checks a command against one selector. at is the index of the denied argument.
-func (s *Selector) check(name string, c *command.Metadata, argv [][]byte) (reason Reason, at int) {
-	if !s.commands[name] && !strings.Contains(c.Flags, "no_auth") && !s.allowsFirstArg(name, argv) {
+func (s *Selector) check(c *spec.Row, argv [][]byte) (reason Reason, at int) {
+	if !s.commands[c.Name] && !c.Is(spec.NoAuth) && !s.allowsFirstArg(c.Name, argv) {
 		return DeniedCommand, 0
 	}
-	if at := s.deniedKey(name, c, argv); at > 0 {
+	if at := s.deniedKey(c, argv); at > 0 {
 		return DeniedKey, at
 	}
-	if at := s.deniedChannel(name, argv); at > 0 {
+	if at := s.deniedChannel(c, argv); at > 0 {
 		return DeniedChannel, at
 	}
 	return Allowed, 0
 }
 
 func (s *Selector) allowsFirstArg(name string, argv [][]byte) bool {
-	return len(argv) > 1 && slices.ContainsFunc(s.firstArgs[name], func(arg string) bool { return command.EqualFold(argv[1], arg) })
+	return len(argv) > 1 && slices.ContainsFunc(s.firstArgs[name], func(arg string) bool { return spec.EqualFold(argv[1], arg) })
 }
 
 // deniedKey returns the index of the first denied key in argv, or 0 if there is none.
-func (s *Selector) deniedKey(name string, c *command.Metadata, argv [][]byte) int {
-	if s.allKeys() || c.Spec == "not_key" { // a shard channel is in the key position
+func (s *Selector) deniedKey(c *spec.Row, argv [][]byte) int {
+	if s.allKeys() || !c.HasKeys() {
 		return 0
 	}
-	for at, flags := range c.KeyFlags(name, argv) { // the command itself rejects an invalid numkeys
+	for at, flags := range c.KeyFlags(argv) { // the command itself rejects an invalid numkeys
 		if !s.allowsKey(argv[at], requiredAccess(flags)) {
 			return at
 		}
@@ -85,42 +85,33 @@ func requiredAccess(flags string) (a Access) {
 	return a
 }
 
-// CheckPatterns returns the error reply for a SORT with patterns, unless a selector that allows the command
-// may also read all keys. It returns "" for other commands, and if u is nil.
-func (u *User) CheckPatterns(name string, c *command.Metadata, argv [][]byte) string {
-	if u == nil {
-		return ""
-	}
-	patterns := command.SortPatterns(name, argv)
-	if len(patterns) == 0 {
-		return ""
-	}
+// ReadsAllKeys reports whether a selector that allows the command may also read every key, as the patterns of
+// SORT require.
+func (u *User) ReadsAllKeys(c *spec.Row, argv [][]byte) bool {
 	readsAll := func(k keyPattern) bool { return k.pattern == all && k.access&Read != 0 }
-	for _, s := range u.Selectors {
-		if reason, _ := s.check(name, c, argv); reason == Allowed && slices.ContainsFunc(s.keys, readsAll) {
-			return ""
-		}
-	}
-	return "ERR " + patterns[0].Option + " option of SORT denied due to insufficient ACL permissions."
+	return slices.ContainsFunc(u.Selectors, func(s *Selector) bool {
+		reason, _ := s.check(c, argv)
+		return reason == Allowed && slices.ContainsFunc(s.keys, readsAll)
+	})
 }
 
 func (s *Selector) allowsKey(key []byte, a Access) bool {
 	return slices.ContainsFunc(s.keys, func(k keyPattern) bool {
-		hit, _ := command.Match([]byte(k.pattern), key)
+		hit, _ := spec.Match([]byte(k.pattern), key)
 		return hit && k.access&a == a
 	})
 }
 
 // deniedChannel returns the index of the first denied channel in argv, or 0 if there is none.
-func (s *Selector) deniedChannel(name string, argv [][]byte) int {
+func (s *Selector) deniedChannel(c *spec.Row, argv [][]byte) int {
 	var names [][]byte
-	switch name {
-	case "publish", "spublish":
+	switch {
+	case c.Is(spec.Channel):
 		names = argv[1:2]
-	case "subscribe", "ssubscribe", "psubscribe":
+	case c.Is(spec.Channels):
 		names = argv[1:]
 	}
-	return 1 + slices.IndexFunc(names, func(channel []byte) bool { return !s.allowsChannel(string(channel), name == "psubscribe") })
+	return 1 + slices.IndexFunc(names, func(channel []byte) bool { return !s.allowsChannel(string(channel), c.Is(spec.Patterns)) })
 }
 
 // allowsChannel reports whether a channel is allowed. A channel pattern is allowed only if it is literally
@@ -129,7 +120,7 @@ func (s *Selector) allowsChannel(channel string, pattern bool) bool {
 	return s.allChannels() || slices.ContainsFunc(s.channels, func(rule string) bool {
 		hit := rule == channel
 		if !hit && !pattern {
-			hit, _ = command.Match([]byte(rule), []byte(channel))
+			hit, _ = spec.Match([]byte(rule), []byte(channel))
 		}
 		return hit
 	})

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 // Access is a set of permissions on a key.
@@ -71,7 +71,7 @@ func (s *Selector) allChannels() bool { return len(s.channels) == 1 && s.channel
 
 // allCommands reports whether every command is allowed. Rules that deny unsupported commands do not affect
 // it.
-func (s *Selector) allCommands() bool { return len(s.commands) == len(command.Names()) }
+func (s *Selector) allCommands() bool { return len(s.commands) == len(spec.All()) }
 
 // applyRule applies a rule. It returns an error message, or "".
 func (s *Selector) applyRule(rule string) string {
@@ -165,7 +165,7 @@ func (s *Selector) addCommands(rule string) string {
 	return ""
 }
 
-func isKnownCommand(name string) bool { return command.Describe(name).Arity != 0 }
+func isKnownCommand(name string) bool { return spec.Named(name) != nil }
 
 // validateTarget checks the command or category that a rule names. It returns an error message, or "".
 func validateTarget(allow bool, target string) string {
@@ -187,7 +187,7 @@ func validateTarget(allow bool, target string) string {
 	}
 	name, arg := target[:strings.LastIndexByte(target, '|')], target[strings.LastIndexByte(target, '|')+1:]
 	switch {
-	case !allow, !isKnownCommand(name), len(command.Subcommands(name)) > 0:
+	case !allow, !isKnownCommand(name), len(spec.Named(name).Subcommands) > 0:
 		return errUnknown
 	case strings.Contains(name, "|"):
 		return "Allowing first-arg of a subcommand is not supported"
@@ -220,15 +220,25 @@ func expandTarget(target string) []string {
 	if !isKnownCommand(target) {
 		return nil
 	}
-	return append([]string{target}, command.Subcommands(target)...)
+	return appendNames(nil, spec.Named(target))
+}
+
+// appendNames appends the names of a command and its subcommands.
+func appendNames(names []string, row *spec.Row) []string {
+	names = append(names, row.Name)
+	for _, sub := range row.Subcommands {
+		names = append(names, sub.Name)
+	}
+	return names
 }
 
 // categoryCommands maps each category to its commands. As in Redis, a command includes its subcommands.
 var categoryCommands = func() map[string][]string {
-	m := map[string][]string{"all": command.Names()}
-	for _, name := range command.Names() {
-		for category := range strings.FieldsSeq(command.Describe(name).ACL) {
-			m[category] = append(append(m[category], name), command.Subcommands(name)...)
+	m := map[string][]string{}
+	for _, row := range spec.All() {
+		m["all"] = append(m["all"], row.Name)
+		for _, category := range row.Categories {
+			m[category] = appendNames(m[category], row)
 		}
 	}
 	return m

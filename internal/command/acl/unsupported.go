@@ -4,11 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 // unsupportedNames are the commands and categories of Sentinel and of later versions of Redis and Valkey. A
-// rule may name them and those in command.Missing, so that the ACL files of those servers load. Any other
+// rule may name them and those in spec.Missing, so that the ACL files of those servers load. Any other
 // unknown name is an error: a misspelled "-flushal" must not leave FLUSHALL allowed.
 var unsupportedNames = strings.Fields(`
 	@bloom @cms @cuckoo @graph @json @search @tdigest @timeseries @topk @vectorset
@@ -20,7 +20,7 @@ var unsupportedNames = strings.Fields(`
 func isUnsupported(name string) bool {
 	parent, _, _ := strings.Cut(name, "|")
 	listed := func(name string) bool {
-		return slices.Contains(unsupportedNames, name) || command.MissingReason(name) != ""
+		return slices.Contains(unsupportedNames, name) || spec.MissingReason(name) != ""
 	}
 	return listed(name) || listed(parent) || strings.Contains(parent, ".") && !strings.HasPrefix(parent, "@")
 }

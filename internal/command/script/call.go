@@ -20,24 +20,20 @@ var DefaultLimits = Limits{}
 
 // Call is one invocation of a script, with its arguments. It implements command.Script.
 type Call struct {
-	Script        *Script
-	Keys          []string
-	Args          []string
-	DB            kv.DB     // initially selected database
-	ReadOnly      bool      // invoked by EVAL_RO, EVALSHA_RO or FCALL_RO
-	OverMaxMemory bool      // the store is above maxmemory: the script's first write must not increase memory use
-	InCluster     bool      // the rules of Redis Cluster apply
-	AnySlot       bool      // except that keys may be in any slot
-	User          *acl.User // whose permissions apply; nil if unrestricted
-	Seed          uint64
-	Limits        Limits
+	Script    *Script
+	Keys      []string
+	Args      []string
+	DB        kv.DB         // initially selected database
+	ReadOnly  bool          // invoked by EVAL_RO, EVALSHA_RO or FCALL_RO
+	InCluster bool          // the store runs with --cluster
+	Rules     command.Rules // of the client, with the slot of Keys
+	Seed      uint64
+	Limits    Limits
 
-	// Receivers returns the number of clients that PUBLISH or SPUBLISH would reach. If it is nil, the
-	// number is 0.
-	Receivers func(shard bool, channel []byte) int
-	// Messages holds the arguments of the last run's PUBLISH and SPUBLISH commands, for the caller to
-	// deliver.
-	Messages [][][]byte
+	// Host runs the commands without keys. If it is nil, they fail.
+	Host Host
+	// Effects holds the last run's changes outside the store, such as messages, for the caller to apply.
+	Effects []func()
 	// Monitored makes a run record its commands in Executed, for MONITOR.
 	Monitored bool
 	Executed  []ExecutedCommand
@@ -100,14 +96,11 @@ type execution struct {
 	call   *Call
 	store  command.Store
 	db     kv.DB
-	wrote  bool // a write command has run
+	rules  command.Rules
 	resp3  bool // the script selected RESP3 with redis.setresp
 	hits   uint32
 	misses uint32
 	json   jsonSettings
-
-	slot    int // in a cluster, the only hash slot that the script may access
-	hasSlot bool
 }
 
 const errOOM = "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'"
@@ -115,14 +108,14 @@ const errOOM = "OOM allow-oom flag is not set on the script, can not run it when
 // Run implements command.Script.
 func (c *Call) Run(store command.Store) (reply command.Reply, rejection string) {
 	limits := Limits{Steps: raiseLimit(c.Limits.Steps, c.Script.setup.Steps), Bytes: raiseLimit(c.Limits.Bytes, c.Script.setup.Bytes)}
-	r := &execution{VM: lua.NewVM(limits, c.Seed), call: c, store: store, db: c.DB}
+	r := &execution{VM: lua.NewVM(limits, c.Seed), call: c, store: store, db: c.DB, rules: c.initialRules()}
 	r.Host, r.Meter = r, store
 	c.resetResults()
 	r.json.encodeDepth, r.json.decodeDepth = maxJSONDepth, maxJSONDepth
 	if c.ReadOnly && c.Script.function != "" && !c.Script.noWrites {
 		return command.Reply{Kind: command.Error, Text: "ERR Can not execute a script with write flag using *_ro command."}, ""
 	}
-	if s := c.Script; c.OverMaxMemory && s.hasShebang && !s.allowOOM && c.Writes() {
+	if s := c.Script; c.Rules.OverMaxMemory && s.hasShebang && !s.allowOOM && c.Writes() {
 		return command.Reply{Kind: command.Error, Text: errOOM}, ""
 	}
 	if c.InCluster && c.Script.noCluster {
@@ -172,8 +165,8 @@ func (r *execution) start() ([]lua.Value, *lua.Error) {
 	return r.Invoke(reg.callback, keys, args)
 }
 
-// resetResults discards the messages, commands, denials and statistics of the last run.
-func (c *Call) resetResults() { c.Messages, c.Executed, c.Denied, c.Counts = nil, nil, nil, Stats{} }
+// resetResults discards the effects, commands, denials and statistics of the last run.
+func (c *Call) resetResults() { c.Effects, c.Executed, c.Denied, c.Counts = nil, nil, nil, Stats{} }
 
 func stringsToTable(words []string) *lua.Table {
 	t := &lua.Table{}

@@ -4,6 +4,9 @@ import (
 	"maps"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 func librarySource(name, function string) string {
@@ -34,10 +37,10 @@ func TestRestoreKeepsBrokenLibraries(t *testing.T) {
 
 func TestScriptWithoutKeysClaimsOneSlot(t *testing.T) {
 	s, _ := Compile([]byte("return 1"))
-	r := execution{call: &Call{Script: s, InCluster: true}}
+	rules := (&Call{Script: s, Rules: command.Rules{OneSlot: true}}).initialRules()
 	for _, key := range []string{"{a}1", "b", "{a}2"} {
-		if text := r.checkCluster("get", byName["get"], [][]byte{[]byte("get"), []byte(key)}); (text == "") != (key != "b") {
-			t.Errorf("the key %s gets %q", key, text)
+		if got := rules.Admit(spec.Named("get"), [][]byte{[]byte("get"), []byte(key)}); (got.Reason == command.Admitted) != (key != "b") {
+			t.Errorf("the key %s gets %v", key, got)
 		}
 	}
 }
@@ -47,9 +50,10 @@ func TestCrossSlotFlag(t *testing.T) {
 		eval, _ := Compile([]byte("#!lua flags=" + flag + "\nreturn 1"))
 		l, _ := CompileLibrary("#!lua name=l\nredis.register_function{function_name='f', callback=function() end, flags={'" + flag + "'}}")
 		for _, s := range []*Script{eval, l.Functions[0].script} {
-			r := execution{call: &Call{Script: s, Keys: []string{"a"}, InCluster: true}}
-			if text := r.checkCluster("get", byName["get"], [][]byte{[]byte("get"), []byte("b")}); (text == "") != allowed {
-				t.Errorf("with %s, a key in another slot gets %q", flag, text)
+			rules := (&Call{Script: s, Rules: command.Rules{OneSlot: true}}).initialRules()
+			rules.ClaimSlots(spec.Named("get"), [][]byte{[]byte("get"), []byte("a")})
+			if got := rules.Admit(spec.Named("get"), [][]byte{[]byte("get"), []byte("b")}); (got.Reason == command.Admitted) != allowed {
+				t.Errorf("with %s, a key in another slot gets %v", flag, got)
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/script/lua"
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 // chunk is the name of every script in error messages.
@@ -71,17 +72,16 @@ func Compile(source []byte) (s *Script, text string) {
 // keyPositions implements lua.KeyPositions. It rejects a command if its arguments determine where its keys
 // are, or may name another database.
 func keyPositions(name string) (first, last, step int, ok bool) {
-	c := byName[name]
-	if c == nil {
-		return 0, 0, 0, name == "time" || name == "ping" || name == "echo"
+	c := spec.Named(name)
+	if c == nil || command.Of(c) == nil {
+		return 0, 0, 0, c != nil && c.Is(spec.NoData)
 	}
-	movable := c.NumKeys > 0 || slices.Contains(strings.Fields(c.Flags), "movablekeys")
-	return c.First, c.Last, c.Step, c.First > 0 && !movable && !namesDatabase(c.Args)
+	return c.First, c.Last, c.Step, c.First > 0 && !c.Is(spec.MovableKeys) && !namesDatabase(c.Args)
 }
 
 // namesDatabase reports whether a command's syntax has the number of a database.
-func namesDatabase(args []command.Arg) bool {
-	return slices.ContainsFunc(args, func(a command.Arg) bool { return strings.HasSuffix(a.Name, "db") || namesDatabase(a.Of) })
+func namesDatabase(args []spec.Arg) bool {
+	return slices.ContainsFunc(args, func(a spec.Arg) bool { return strings.HasSuffix(a.Name, "db") || namesDatabase(a.Of) })
 }
 
 // parseShebang parses a first line such as "#!lua flags=no-writes". It returns an error reply, or "".

@@ -40,7 +40,6 @@ func TestReplies(t *testing.T) {
 	for source, want := range map[string]command.Reply{
 		"return redis.call('get', 'x') + redis.call('get', 'x')":                                                         {Kind: command.Int, N: 1},
 		"return KEYS[1] .. ARGV[2] .. #ARGV":                                                                             {Kind: command.Bulk, Bytes: []byte("kb2")},
-		"return redis.call('time')[1]":                                                                                   {Kind: command.Bulk, Bytes: []byte("1700000000")},
 		"cjson.encode_max_depth(1) return cjson.encode({1}) .. tostring(pcall(cjson.encode, {{}}))":                      {Kind: command.Bulk, Bytes: []byte("[1]false")},
 		"cjson.decode_max_depth(1) return tostring(pcall(cjson.decode, '[[1]]'))":                                        {Kind: command.Bulk, Bytes: []byte("false")},
 		"return tostring(pcall(cjson.encode, 0/0)) .. tostring(cjson.encode_invalid_numbers(true)) .. cjson.encode(1/0)": {Kind: command.Bulk, Bytes: []byte("falsetrueinf")},

@@ -5,11 +5,12 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/script/lua"
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 // Stats holds the INFO statistics for the commands that a script called.
 type Stats struct {
-	Commands map[string]CommandStats // by command name, such as "get" or "client|list"
+	Commands map[*spec.Row]CommandStats
 	// Errors counts error replies by prefix. An error that the script passes on as its own reply is
 	// excluded, because it is counted with that reply.
 	Errors map[string]int64
@@ -18,12 +19,12 @@ type Stats struct {
 // CommandStats counts a command's executions, failed executions and rejections.
 type CommandStats struct{ Calls, Failed, Rejected int64 }
 
-// add counts a command. name is "" for an unknown command.
-func (c *Stats) add(name string, rejected bool, reply *command.Reply) {
+// add counts a command. row is nil for an unknown command.
+func (c *Stats) add(row *spec.Row, rejected bool, reply *command.Reply) {
 	if c.Commands == nil {
-		c.Commands = map[string]CommandStats{}
+		c.Commands = map[*spec.Row]CommandStats{}
 	}
-	t := c.Commands[name]
+	t := c.Commands[row]
 	switch {
 	case rejected:
 		t.Rejected++
@@ -33,7 +34,7 @@ func (c *Stats) add(name string, rejected bool, reply *command.Reply) {
 	default:
 		t.Calls++
 	}
-	c.Commands[name] = t
+	c.Commands[row] = t
 	if reply.Kind == command.Error {
 		if c.Errors == nil {
 			c.Errors = map[string]int64{}

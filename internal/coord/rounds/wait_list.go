@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
@@ -220,7 +221,7 @@ func (c *Rounds) nextCommand(o *Op, rec *command.Record, known command.Needs) bo
 // mayOvertake reports whether a waiter's transaction may have to pass r, which joins o's queue.
 func (s *Waiters) mayOvertake(o *Op, r *Request) bool {
 	l := s.listOf(o)
-	return l != nil && l.movers > 0 && r.Origin <= FromEviction && !r.Cmd.Grows()
+	return l != nil && l.movers > 0 && r.Origin <= FromEviction && !r.Cmd.Is(spec.DenyOOM)
 }
 
 // newAttempt returns the request with which a waiter tries to take from the key of one of its places.

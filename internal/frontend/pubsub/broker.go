@@ -3,7 +3,7 @@ package pubsub
 import (
 	"slices"
 
-	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
@@ -171,7 +171,7 @@ func (b *Broker) NumReceivers(k Kind, name []byte) int {
 		return n
 	}
 	for pattern, to := range b.subscribers[Pattern] {
-		if match, _ := command.Match([]byte(pattern), name); match {
+		if match, _ := spec.Match([]byte(pattern), name); match {
 			n += len(to)
 		}
 	}
@@ -203,7 +203,7 @@ func (b *Broker) Publish(k Kind, name, text []byte) (sent int) {
 		return sent
 	}
 	for pattern, to := range b.subscribers[Pattern] {
-		if match, _ := command.Match([]byte(pattern), name); match {
+		if match, _ := spec.Match([]byte(pattern), name); match {
 			post(&Message{Kind: Pattern, Pattern: pattern}, to)
 		}
 	}
@@ -218,7 +218,7 @@ func (b *Broker) Channels(k Kind, pattern []byte) []string {
 		return list
 	}
 	return slices.DeleteFunc(list, func(name string) bool {
-		match, _ := command.Match(pattern, []byte(name))
+		match, _ := spec.Match(pattern, []byte(name))
 		return !match
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/acl"
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/frontend/pubsub"
 )
 
@@ -162,7 +163,7 @@ func (h *aclHandler) cat(c *call) {
 	case len(c.argv) > 3:
 		c.fail(usageText("ACL", c.argv))
 	case !slices.Contains(acl.Categories, category):
-		c.fail("ERR Unknown category '" + command.Clip(c.argv[2], maxEchoedBytes) + "'")
+		c.fail("ERR Unknown category '" + spec.Clip(c.argv[2], maxEchoedBytes) + "'")
 	default:
 		c.reply(appendStrings(c.buffer(), commandNames(inCategory(category))))
 	}
@@ -224,19 +225,19 @@ func (h *aclHandler) log(c *call) {
 
 func (h *aclHandler) dryRun(c *call) {
 	u, args := h.auth.findUser(c.argv[2]), c.argv[3:]
-	spec := lookupWithSubcommand(args)
+	cmd := lookup(args...)
 	switch {
 	case u == nil:
-		c.fail("ERR User '" + command.Clip(c.argv[2], maxEchoedBytes) + "' not found")
+		c.fail("ERR User '" + spec.Clip(c.argv[2], maxEchoedBytes) + "' not found")
 		return
-	case spec == nil:
-		c.fail("ERR Command '" + command.Clip(args[0], maxEchoedBytes) + "' not found")
+	case cmd == nil:
+		c.fail("ERR Command '" + spec.Clip(args[0], maxEchoedBytes) + "' not found")
 		return
-	case !spec.AcceptsArgCount(len(args)):
-		c.fail(arityText(spec))
+	case !cmd.AcceptsArgCount(len(args)):
+		c.fail(arityText(cmd))
 		return
 	}
-	switch reason, object := u.Check(spec.name, &spec.Metadata, args); reason {
+	switch reason, object := u.Check(cmd.Row, args); reason {
 	case acl.Allowed:
 		c.ok()
 	case acl.DeniedCommand:

@@ -1,6 +1,9 @@
 package resp
 
-import "github.com/distributedstorage/ds/internal/command/acl"
+import (
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/acl"
+)
 
 // authenticator logs a session in as an ACL user, checks commands against that user's permissions, and
 // records denials in the ACL log.
@@ -69,14 +72,13 @@ func (a *authenticator) reloadUser() {
 	})
 }
 
-// authorize checks a command against the user's permissions and logs a denial. Call it only for a
-// restricted user, that is, if client.user is not nil.
-func (a *authenticator) authorize(c *commandSpec, argv [][]byte) acl.Reason {
-	reason, object := a.client.user.Check(c.name, &c.Metadata, argv)
-	if reason != acl.Allowed {
-		a.logDenial(reason, object, a.client.User, a.logContext())
+// admit is Rules.Admit, and logs a missing permission.
+func (a *authenticator) admit(rules *command.Rules, c *commandSpec, argv [][]byte) command.Refusal {
+	r := rules.Admit(c.Row, argv)
+	if r.Reason == command.NoPermission {
+		a.logDenial(r.Denied, r.Text, a.client.User, a.logContext())
 	}
-	return reason
+	return r
 }
 
 // logContext returns the "context" field of an ACL LOG entry for the current command.

@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/script"
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
@@ -14,25 +15,28 @@ type call struct {
 	requests *requestWriter
 	stats    *statsRecorder
 
-	spec *commandSpec
+	cmd  *commandSpec
 	argv [][]byte // valid until the core has been handed the requests of the current batch
 	size int      // total length of argv, in bytes
 	// script is the script that argv names, if the dispatcher has already resolved it.
 	script *script.Script
 
-	// execReply is the reply of EXEC so far, if inExec is set.
-	execReply []byte
-	// inExec is set for a queued command that runs while the reply of EXEC is being built. Such a
-	// command must reply at once.
-	inExec  bool
-	started bool // the command passed its checks, so its reply counts as a call of spec
+	// store is set for a command inside an atomic step; see stepHost. The step may be restarted or discarded,
+	// so the handler leaves any change outside the store to effect, which runs if the step succeeds.
+	store  command.Store
+	effect func()
+
+	nestedReply []byte
+	// nested is set for a command of a script or transaction. Its reply is appended to nestedReply.
+	nested  bool
+	started bool // the command passed its checks, so its reply counts as a call of cmd
 	inPlace bool // buffer returned the output buffer itself
 }
 
 // buffer returns the buffer to append an immediate reply to. Pass the extended buffer to reply.
 func (c *call) buffer() []byte {
-	if c.inExec {
-		return c.execReply
+	if c.nested {
+		return c.nestedReply
 	}
 	if c.inPlace = c.replies.len() == 0; c.inPlace {
 		return c.replies.out
@@ -43,27 +47,27 @@ func (c *call) buffer() []byte {
 // reply finishes the command. b is the result of buffer with the reply appended. The reply is sent
 // after those of all earlier commands.
 func (c *call) reply(b []byte) {
-	if c.inExec {
-		c.execReply = b
+	if c.nested {
+		c.nestedReply = b
 		return
 	}
-	var spec *commandSpec
+	var cmd *commandSpec
 	if c.started {
-		spec = c.spec
+		cmd = c.cmd
 	}
 	suppress, start := c.client.replyMode.suppressNext(), c.client.batchStart
 	if c.inPlace {
-		if spec != nil && !spec.secret && c.stats.slowest.cmd == nil {
-			c.stats.slowest.cmd, c.stats.slowest.start = spec, start
+		if cmd != nil && !cmd.secret && c.stats.slowest.cmd == nil {
+			c.stats.slowest.cmd, c.stats.slowest.start = cmd, start
 			c.stats.slowest.args.set(c.argv)
 		}
-		c.stats.countReply(spec, b[len(c.replies.out):], start)
+		c.stats.countReply(cmd, b[len(c.replies.out):], start)
 		if !suppress {
 			c.replies.out = b
 		}
 		return
 	}
-	c.stats.countReply(spec, b, start)
+	c.stats.countReply(cmd, b, start)
 	if suppress {
 		c.replies.putBuffer(b)
 		return
@@ -106,11 +110,31 @@ func (c *call) startMultiRound(m multiRoundCommand) {
 func (c *call) reserveSlot() *slot {
 	c.requests.seq = c.replies.tail
 	sl := c.replies.push()
-	sl.cmd, sl.resp3, sl.start = c.spec, c.client.Resp3, c.client.batchStart
+	sl.cmd, sl.resp3, sl.start = c.cmd, c.client.Resp3, c.client.batchStart
 	sl.suppress = c.client.replyMode.suppressNext()
-	sl.size, sl.values = int32(c.size), int32(c.spec.valueCount(len(c.argv)))
+	sl.size, sl.values = int32(c.size), int32(c.cmd.valueCount(len(c.argv)))
 	sl.args.set(c.argv)
 	c.replies.requestBytes += c.size
 	c.requests.window.inFlight += int(sl.values)
 	return sl
+}
+
+// render appends the reply of a command whose last response is res.
+func (c *call) render(h *handlers, b []byte, res response) []byte {
+	if m := c.requests.multiRound; m != nil {
+		c.requests.multiRound = nil
+		return m.render(b, res.slot.resp3)
+	}
+	if render := res.slot.cmd.render; render != nil {
+		return render(h, b, res)
+	}
+	return res.appendAsReply(b, c.client.limits.MaxReply)
+}
+
+// wallMicros returns the time of the command in Unix microseconds.
+func (c *call) wallMicros(clock Clock) int64 {
+	if c.store != nil {
+		return c.store.Micros()
+	}
+	return clock.WallMicros()
 }

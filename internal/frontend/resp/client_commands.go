@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
@@ -44,7 +45,7 @@ func (h *clientHandler) setInfo(c *call) {
 	case command.EqualFold(c.argv[2], "lib-ver"):
 		name, field = "lib-ver", &c.client.LibVersion
 	default:
-		c.fail("ERR Unrecognized option '" + command.Clip(c.argv[2], maxEchoedBytes) + "'")
+		c.fail("ERR Unrecognized option '" + spec.Clip(c.argv[2], maxEchoedBytes) + "'")
 		return
 	}
 	if !isValidName(c.argv[3]) {
@@ -85,7 +86,7 @@ func (h *clientHandler) list(c *call) {
 	case len(c.argv) == 4 && command.EqualFold(c.argv[2], "type"):
 		kind := strings.ToLower(string(c.argv[3]))
 		if !isClientType(kind) {
-			c.fail("ERR Unknown client type '" + command.Clip(c.argv[3], maxEchoedBytes) + "'")
+			c.fail("ERR Unknown client type '" + spec.Clip(c.argv[3], maxEchoedBytes) + "'")
 			return
 		}
 		list = slices.DeleteFunc(list, func(client Client) bool { return client.kind() != kind })
@@ -125,7 +126,7 @@ func pickClients(list []Client, ids [][]byte) (picked []Client, ok bool) {
 func (h *clientHandler) setReplyMode(c *call) {
 	switch {
 	// EXEC must return one reply for each queued command.
-	case c.inExec:
+	case c.nested:
 		c.fail("ERR CLIENT REPLY is not allowed inside a transaction")
 	case command.EqualFold(c.argv[2], "on"):
 		c.client.replyMode = replyOn

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
@@ -45,7 +46,7 @@ func (h *clientHandler) kill(c *call) {
 	f := clientFilter{skipSelf: true, self: c.client.id}
 	text := f.parse(c.argv[2:])
 	if text == "" && f.user != "" && h.auth.findUser([]byte(f.user)) == nil {
-		text = "ERR No such user '" + command.Clip([]byte(f.user), maxEchoedBytes) + "'"
+		text = "ERR No such user '" + spec.Clip([]byte(f.user), maxEchoedBytes) + "'"
 	}
 	if text != "" {
 		c.fail(text)
@@ -78,7 +79,7 @@ func (f *clientFilter) parse(args [][]byte) string {
 			}
 		case command.EqualFold(name, "type"):
 			if f.kind = strings.ToLower(value); !isClientType(f.kind) {
-				return "ERR Unknown client type '" + command.Clip(args[1], maxEchoedBytes) + "'"
+				return "ERR Unknown client type '" + spec.Clip(args[1], maxEchoedBytes) + "'"
 			}
 		case command.EqualFold(name, "addr"):
 			f.addr = value

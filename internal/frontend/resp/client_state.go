@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/acl"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -26,6 +27,14 @@ type clientState struct {
 	// A batch is the commands that one call of Feed or Resume parses.
 	batchStart int64 // Host.Micros when the batch began
 	batchBytes int   // length of the batch's input, shown as qbuf in CLIENT LIST
+}
+
+// rules returns the rules for the client's next command.
+func (c *clientState) rules() command.Rules {
+	return command.Rules{
+		User: c.user, Unauthenticated: !c.authenticated, MaxKey: c.limits.MaxKey, MaxValue: c.limits.MaxValue,
+		OverMaxMemory: c.checks&CheckMaxMemory != 0, OneDatabase: c.checksSlots, OneSlot: c.checksSlots,
+	}
 }
 
 // updateChecks recomputes the checks that depend on the client. Call it after changing the protocol

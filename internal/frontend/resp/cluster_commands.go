@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/frontend/topology"
 	"github.com/distributedstorage/ds/internal/kv/hashslot"
 )
@@ -83,7 +84,7 @@ func (n *clusterNode) appendLine(b []byte, c *Cluster) []byte {
 func findNode(c *call, nodes []clusterNode) int {
 	i := slices.IndexFunc(nodes, func(n clusterNode) bool { return n.ID == string(c.argv[2]) })
 	if i < 0 {
-		c.fail("ERR Unknown node " + command.Clip(c.argv[2], maxEchoedBytes))
+		c.fail("ERR Unknown node " + spec.Clip(c.argv[2], maxEchoedBytes))
 	}
 	return i
 }

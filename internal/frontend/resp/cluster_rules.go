@@ -1,12 +1,6 @@
 package resp
 
-import (
-	"cmp"
-
-	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/frontend/topology"
-	"github.com/distributedstorage/ds/internal/kv/hashslot"
-)
+import "github.com/distributedstorage/ds/internal/frontend/topology"
 
 // With --cluster the store is a Redis Cluster with one shard. It enforces the rules of many shards, so that
 // an application which works here also works there.
@@ -37,40 +31,6 @@ func (c *Cluster) mode() string {
 }
 
 const errCrossSlot = "CROSSSLOT Keys in request don't hash to the same slot"
-
-// checkCluster returns the error for a command that a cluster does not allow, or "".
-func (p *prechecker) checkCluster(spec *commandSpec, argv [][]byte) string {
-	var slot commonSlot
-	switch {
-	case spec.name == "exec":
-		for i := range p.tx.commands {
-			if it := &p.tx.commands[i]; !slot.addKeys(it.cmd, it.argv) {
-				return errCrossSlot
-			}
-		}
-	case spec.manyKeys && !slot.addKeys(spec, argv):
-		return errCrossSlot
-	}
-	return cmp.Or(command.CheckSingleDatabase(spec.name, argv), command.CheckSortSlots(spec.name, argv))
-}
-
-// commonSlot is the slot of all keys so far.
-type commonSlot struct {
-	known bool
-	slot  int
-}
-
-// addKeys reports whether a command's keys, or its shard channels, are in the common slot.
-func (s *commonSlot) addKeys(spec *commandSpec, argv [][]byte) bool {
-	for i := range spec.KeyIndexes(argv) {
-		slot := hashslot.Of(argv[i])
-		if s.known && slot != s.slot {
-			return false
-		}
-		s.known, s.slot = true, slot
-	}
-	return true
-}
 
 // anySlot implements DS ANYSLOT. Backups and migrations use it, because their batches and transactions span
 // slots.

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 // appendInfo appends the command's entry in the reply of COMMAND INFO.
@@ -11,11 +12,11 @@ func (c *commandSpec) appendInfo(b []byte, resp3 bool) []byte {
 	b = appendArray(b, 10)
 	b = appendBulkString(b, c.name)
 	b = appendInt(b, int64(c.Arity))
-	b = appendWords(b, c.Flags, "", resp3)
+	b = appendWords(b, c.Flags.Reported(), "", resp3)
 	b = appendInt(b, int64(c.First))
 	b = appendInt(b, int64(c.Last))
 	b = appendInt(b, int64(c.Step))
-	b = appendWords(b, c.ACL, "@", resp3)
+	b = appendWords(b, strings.Join(c.Categories, " "), "@", resp3)
 	b = appendTips(b, c.Tips, resp3)
 	b = c.appendKeySpecs(b, resp3)
 	b = appendSet(b, len(c.subcommands), resp3)
@@ -35,8 +36,7 @@ func appendWords(b []byte, words, prefix string, resp3 bool) []byte {
 	return b
 }
 
-func appendTips(b []byte, words string, resp3 bool) []byte {
-	list := strings.Fields(words)
+func appendTips(b []byte, list []string, resp3 bool) []byte {
 	b = appendSet(b, len(list), resp3)
 	for _, w := range list {
 		b = appendBulkString(b, w)
@@ -55,7 +55,7 @@ func (c *commandSpec) appendKeySpecs(b []byte, resp3 bool) []byte {
 	if last > 0 {
 		last -= c.First // relative to the first key
 	}
-	specs := strings.Split(c.Spec, "|") // one per key; the last also covers all further keys
+	specs := strings.Split(c.KeySpecs, "|") // one per key; the last also covers all further keys
 	b = appendSet(b, len(specs), resp3)
 	for i, flags := range specs {
 		if c.NumKeys > 0 && i == len(specs)-1 {
@@ -101,7 +101,7 @@ func appendKeyRange(b []byte, last, step int, resp3 bool) []byte {
 }
 
 // appendOptionSpec appends the specification of a key that an option names.
-func appendOptionSpec(b []byte, flags string, o command.KeyOption, resp3 bool) []byte {
+func appendOptionSpec(b []byte, flags string, o spec.KeyOption, resp3 bool) []byte {
 	b = appendWords(appendBulkString(appendMap(b, 3, resp3), "flags"), flags, "", resp3)
 	if o.Keyword == "" {
 		for _, field := range []string{"begin_search", "find_keys"} {
@@ -121,7 +121,7 @@ func appendOptionSpec(b []byte, flags string, o command.KeyOption, resp3 bool) [
 
 // appendStreamsKeySpec describes the keys that are the first half of the arguments after STREAMS.
 func (c *commandSpec) appendStreamsKeySpec(b []byte, resp3 bool) []byte {
-	b = appendWords(appendBulkString(appendMap(b, 3, resp3), "flags"), c.Spec, "", resp3)
+	b = appendWords(appendBulkString(appendMap(b, 3, resp3), "flags"), c.KeySpecs, "", resp3)
 	b = appendMap(appendBulkString(b, "begin_search"), 2, resp3)
 	b = appendBulkString(appendBulkString(b, "type"), "keyword")
 	b = appendMap(appendBulkString(b, "spec"), 2, resp3)
@@ -162,7 +162,7 @@ func (c *commandSpec) appendDocs(b []byte, resp3 bool) []byte {
 	return b
 }
 
-func appendArgs(b []byte, args []command.Arg, resp3 bool) []byte {
+func appendArgs(b []byte, args []spec.Arg, resp3 bool) []byte {
 	b = appendArray(b, len(args))
 	for i := range args {
 		a := &args[i]

@@ -1,35 +1,36 @@
 package resp
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
-// commandSpec is a row of the command table. It drives dispatch, argument checks, key extraction and the
-// replies of COMMAND.
+// commandSpec binds a row of the command table to its handler, and says how the session schedules it.
 type commandSpec struct {
-	index            int    // index into Counters.commands
-	name             string // lower case; "client|setname" for a subcommand
-	differs          string // how the command differs from Redis, for docs/commands.md
-	command.Metadata        // looked up by name
+	name      string // lower case; "client|setname" for a subcommand
+	differs   string // how the command differs from Redis, for docs/commands.md
+	*spec.Row        // looked up by name
 
 	run    runFunc
 	render renderFunc // nil to relay the core's response as the reply
 
-	noMulti          bool // sends the core a request that cannot be part of a transaction
-	immediate        bool // runs at once between MULTI and EXEC, and is not queued
+	inMulti          multiRole
 	exclusive        bool // starts when no command is pending, and later commands wait for it
 	minArgsForValues int  // argument count from which the reply carries values; 0 for never
-	noAuth           bool
 	commits          bool // changes users or settings; see commitBarrier
 	storesCode       bool // changes libraries or loaded scripts; see commitBarrier
-	write            bool // changes keys or publishes a message
-	manyKeys         bool // may have more than one key
 	reads            bool // reads keys and writes none
+	forSubscribers   bool // allowed to a client that is subscribed in RESP2
+	keepsCaching     bool // CLIENT CACHING applies to the command after this one
 
 	atomic   bool // a script or EXEC, which is exclusive only in some cases; see overlap.go
+	exec     bool
 	script   bool // EVAL, FCALL or one of their variants
+	bySHA    bool // EVALSHA or EVALSHA_RO
 	function bool // FCALL or FCALL_RO
 	secret   bool // the arguments may contain a password, so the slow log omits the command
 
@@ -37,10 +38,25 @@ type commandSpec struct {
 	subcommands []*commandSpec
 }
 
-// commands is the command table, indexed by lower-case name. topLevelCommands has the same rows without the
-// subcommands, in source order.
+// multiRole is how a command runs between MULTI and EXEC. Scripts and commands on keys need none: they are
+// statements of the atomic step.
+type multiRole uint8
+
+const (
+	withReply   multiRole = iota // while the reply of EXEC is built
+	immediate                    // at once, without being queued
+	inStep                       // inside the atomic step, whose earlier writes it sees; see stepHost
+	afterStep                    // with requests of its own; see followUps
+	flushesDB                    // as a statement that flushes the selected database
+	flushesAll                   // as a statement that flushes all databases
+	selectsDB                    // like withReply, and later commands are bound to its database
+	loadsScript                  // like withReply, and later commands can call its script
+	swapsDBs                     // instead of the atomic step
+)
+
+// commands is indexed by spec.Row.Index. topLevelCommands omits the subcommands.
 var (
-	commands         = map[string]*commandSpec{}
+	commands         = make([]*commandSpec, len(spec.All()))
 	topLevelCommands []*commandSpec
 )
 
@@ -55,65 +71,35 @@ func init() {
 }
 
 func addCommand(c *commandSpec) {
-	c.Metadata = command.Describe(c.name)
-	c.noAuth, c.write = hasWord(c.Flags, "no_auth"), hasWord(c.Flags, "write") || c.name == "publish" || c.name == "spublish"
-	c.write = c.write || c.keyCommand != nil && c.keyCommand.Writes()
-	c.reads = c.keyCommand != nil && hasWord(c.Flags, "readonly")
-	c.atomic = c.script || c.name == "exec"
-	c.manyKeys = c.First != c.Last || c.NumKeys > 0 || hasWord(c.Flags, "movablekeys")
-	c.index = len(commands)
-	commands[c.name] = c
-	if parent, _, ok := strings.Cut(c.name, "|"); ok {
-		commands[parent].subcommands = append(commands[parent].subcommands, c)
+	if c.Row = spec.Named(c.name); c.Row == nil {
+		panic("spec/commands.txt has no row for " + c.name)
+	}
+	c.reads, c.atomic = c.keyCommand != nil && c.Is(spec.ReadOnly), c.script || c.exec
+	commands[c.Index] = c
+	if name, _, ok := strings.Cut(c.name, "|"); ok {
+		parent := named(name)
+		parent.subcommands, c.keepsCaching = append(parent.subcommands, c), parent.keepsCaching
 		return
 	}
 	topLevelCommands = append(topLevelCommands, c)
 }
 
-func hasWord(words, word string) bool {
-	for w := range strings.FieldsSeq(words) {
-		if w == word {
-			return true
-		}
-	}
-	return false
-}
+// lookup returns the command or subcommand that argv names, or nil.
+func lookup(argv ...[]byte) *commandSpec { return bindingOf(spec.Lookup(argv)) }
 
-// maxCommandName exceeds the length of every command name. Longer names are not looked up.
-const maxCommandName = 32
+// named returns the command with a lower-case name such as "client|list", or nil.
+func named(name string) *commandSpec { return bindingOf(spec.Named(name)) }
 
-// lookup returns the top-level command with this name, ignoring case, or nil. It does not allocate.
-func lookup(name []byte) *commandSpec {
-	var b [maxCommandName]byte
-	if len(name) > maxCommandName {
+func bindingOf(row *spec.Row) *commandSpec {
+	if row == nil {
 		return nil
 	}
-	for i, c := range name {
-		if c == '|' {
-			return nil
-		}
-		b[i] = command.Lower(c)
-	}
-	return commands[string(b[:len(name)])]
+	return commands[row.Index]
 }
 
-// lookupWithSubcommand returns the command or subcommand that argv names, or nil.
-func lookupWithSubcommand(argv [][]byte) *commandSpec {
-	c := lookup(argv[0])
-	if c != nil && len(c.subcommands) > 0 && len(argv) > 1 {
-		return c.subcommand(argv[1])
-	}
-	return c
-}
-
-// subcommand returns the subcommand with this name, ignoring case, or nil.
-func (c *commandSpec) subcommand(name []byte) *commandSpec {
-	for _, s := range c.subcommands {
-		if word := s.name[len(c.name)+1:]; len(name) == len(word) && command.EqualFold(name, word) {
-			return s
-		}
-	}
-	return nil
+// sortedCommands returns all commands and subcommands, ordered by name.
+func sortedCommands() []*commandSpec {
+	return slices.SortedFunc(slices.Values(commands), func(a, b *commandSpec) int { return cmp.Compare(a.name, b.name) })
 }
 
 // isKey reports whether argument i is a key in an invocation with n arguments. It ignores the keys that

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 var write = flag.Bool("write", false, "regenerate docs/commands.md")
@@ -73,7 +73,7 @@ func commandsPage(reference []string) string {
 	})
 	slices.Sort(list)
 	for _, name := range list {
-		c, group := commands[name], commands[name].Group
+		c, group := named(name), named(name).Group
 		word, about := strings.ToUpper(strings.ReplaceAll(name, "|", " ")), c.differs
 		if strings.HasPrefix(name, "ds|") { // not in Redis' documentation
 			group, word, about = "the store's own", strings.TrimSpace(word+" "+c.Syntax()), c.Summary
@@ -88,7 +88,7 @@ func commandsPage(reference []string) string {
 		groups[group][about] = append(groups[group][about], "`"+word+"`")
 	}
 	present := slices.DeleteFunc(slices.Clone(reference), func(name string) bool {
-		return commands[name] == nil || strings.HasPrefix(commands[name].differs, alwaysFails)
+		return named(name) == nil || strings.HasPrefix(named(name).differs, alwaysFails)
 	})
 	page := fmt.Sprintf(commandsPageHeader, len(present), len(reference))
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
@@ -100,7 +100,7 @@ func commandsPage(reference []string) string {
 
 func missingSection(failing namesByNote) string {
 	text := "\n## Missing\n\n| Commands | Reason |\n|---|---|\n"
-	for _, group := range command.Missing {
+	for _, group := range spec.Missing {
 		names := strings.ToUpper(strings.ReplaceAll(strings.Join(group.Names, "`, `"), "|", " "))
 		text += "| `" + names + "` | " + group.Reason + " |\n"
 	}
@@ -138,14 +138,12 @@ func wrapList(list []string) string {
 	return text
 }
 
-// Every command has the metadata that COMMAND reports.
-func TestDescriptions(t *testing.T) {
-	for name, c := range commands {
-		if c.Arity == 0 || c.Summary == "" || c.Group == "" {
-			t.Errorf("%s is not described: run go test ./internal/frontend/respserver -run Descriptions -write, or describe it in internal/command/extensions.go", name)
-		}
-		if c.differs != "" && !strings.HasSuffix(c.differs, ".") {
-			t.Errorf("%s: the differs note does not end with a period: %s", name, c.differs)
+func TestEveryRowIsBound(t *testing.T) {
+	for _, row := range spec.All() {
+		if c := bindingOf(row); c == nil || c.run == nil && len(row.Subcommands) == 0 {
+			t.Errorf("%s has no handler", row.Name)
+		} else if c.differs != "" && !strings.HasSuffix(c.differs, ".") {
+			t.Errorf("%s: the differs note does not end with a period: %s", row.Name, c.differs)
 		}
 	}
 }
@@ -154,11 +152,11 @@ func TestDescriptions(t *testing.T) {
 func TestEveryCommandIsImplementedOrExplained(t *testing.T) {
 	r, reference := newRig(nil), referenceNames(t)
 	for _, name := range reference {
-		if implemented, explained := commands[name] != nil, command.MissingReason(name) != ""; implemented == explained {
-			t.Errorf("%s: implemented is %v, and listed in command.Missing is %v", name, implemented, explained)
+		if implemented, explained := named(name) != nil, spec.MissingReason(name) != ""; implemented == explained {
+			t.Errorf("%s: implemented is %v, and listed in spec.Missing is %v", name, implemented, explained)
 		}
 	}
-	for _, group := range command.Missing {
+	for _, group := range spec.Missing {
 		for _, name := range group.Names {
 			if got := r.call(strings.Split(name, "|")...); !strings.Contains(got, " is not supported: "+group.Reason) || !slices.Contains(reference, name) {
 				t.Errorf("%s is not in the reference, or has the wrong reply: %q", name, got)

@@ -16,32 +16,32 @@ type commitBarrier struct {
 	seq     uint64 // sequence number of the latest barrier slot
 }
 
-// required reports whether the reply of spec must wait for a commit.
-func (b *commitBarrier) required(spec *commandSpec) bool {
-	if spec.name == "exec" && b.tx.open && !b.tx.failed {
+// required reports whether the reply of cmd must wait for a commit.
+func (b *commitBarrier) required(cmd *commandSpec) bool {
+	if cmd.exec && b.tx.open && !b.tx.failed {
 		return slices.ContainsFunc(b.tx.commands, func(it queuedCommand) bool { return b.commits(it.cmd) })
 	}
-	return b.commits(spec)
+	return b.commits(cmd)
 }
 
-func (b *commitBarrier) commits(spec *commandSpec) bool {
-	return spec.commits && b.host.Replicated() || spec.storesCode && b.host.StoresCode()
+func (b *commitBarrier) commits(cmd *commandSpec) bool {
+	return cmd.commits && b.host.Replicated() || cmd.storesCode && b.host.StoresCode()
 }
 
 // runBehind inserts a barrier slot and then runs the command.
 func (b *commitBarrier) runBehind(h *handlers, c *call) {
 	b.seq = b.replies.tail
 	b.replies.push().barrier = true
-	c.spec.run(h, c)
-	if c.spec.name != "exec" { // for EXEC, see commandFinished
+	c.cmd.run(h, c)
+	if !c.cmd.exec { // for EXEC, see commandFinished
 		b.host.AwaitCommit(b.client.id)
 	}
 }
 
 // commandFinished must be called when a reply was rendered before its turn. The queued commands of a
 // transaction run only at that point, so that is when EXEC starts to wait for the commit.
-func (b *commitBarrier) commandFinished(spec *commandSpec, seq uint64) {
-	if spec.name == "exec" && seq == b.seq+1 && b.pendingSlot() != nil {
+func (b *commitBarrier) commandFinished(cmd *commandSpec, seq uint64) {
+	if cmd.exec && seq == b.seq+1 && b.pendingSlot() != nil {
 		b.host.AwaitCommit(b.client.id)
 	}
 }

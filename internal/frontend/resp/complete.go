@@ -36,8 +36,7 @@ func (s *Session) Complete(r *step.Reply, body []byte) (reserved bool) {
 			return false
 		}
 	} else if r.Code != step.ReplyFault {
-		s.stats.counts.hits += int64(r.Hits)
-		s.stats.counts.misses += int64(r.Misses)
+		s.stats.countLookups(r)
 		if sl.values > 0 {
 			s.requests.window.observe(len(body) / int(sl.values))
 		}

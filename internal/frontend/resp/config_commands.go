@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 // configHandler implements CONFIG GET and CONFIG SET.
@@ -15,7 +16,7 @@ func (h *configHandler) get(c *call) {
 	var hits []Setting
 	for _, set := range h.host.Settings() {
 		for _, pattern := range c.argv[2:] {
-			if match, _ := command.Match([]byte(strings.ToLower(string(pattern))), []byte(set.Name)); match {
+			if match, _ := spec.Match([]byte(strings.ToLower(string(pattern))), []byte(set.Name)); match {
 				hits = append(hits, set)
 				break
 			}
@@ -56,7 +57,7 @@ func (h *configHandler) set(c *call) {
 func nameAsSent(argv [][]byte, name string) string {
 	for i := 2; i < len(argv); i += 2 {
 		if command.EqualFold(argv[i], name) {
-			return command.Clip(argv[i], maxEchoedBytes)
+			return spec.Clip(argv[i], maxEchoedBytes)
 		}
 	}
 	return name

@@ -5,6 +5,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/acl"
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/frontend/pubsub"
 	"github.com/distributedstorage/ds/internal/kv"
 )
@@ -40,7 +41,7 @@ func (h *connectionHandler) ping(c *call) {
 	case len(c.argv) == 2:
 		c.reply(appendBulk(c.buffer(), c.argv[1]))
 	default:
-		c.fail(arityText(c.spec))
+		c.fail(arityText(c.cmd))
 	}
 }
 
@@ -68,20 +69,28 @@ func (h *connectionHandler) reset(c *call) {
 }
 
 func (h *connectionHandler) selectDB(c *call) {
-	n, ok := command.ParseInt(c.argv[1])
+	var text string
+	if c.client.DB, text = c.client.parseSelect(c.argv, c.client.DB); text != "" {
+		c.fail(text)
+		return
+	}
+	c.ok()
+}
+
+// parseSelect returns the database that a SELECT selects, or current and an error reply.
+func (c *clientState) parseSelect(argv [][]byte, current kv.DB) (db kv.DB, text string) {
+	n, ok := command.ParseInt(argv[1])
 	switch {
 	case !ok:
-		c.fail(command.ErrNotInteger)
+		return current, command.ErrNotInteger
 	case n != int64(int32(n)):
-		c.fail("ERR value is out of range, value must between -2147483648 and 2147483647")
-	case n != 0 && c.client.checksSlots:
-		c.fail("ERR SELECT is not allowed in cluster mode")
-	case n < 0 || n >= int64(c.client.limits.Databases):
-		c.fail("ERR DB index is out of range")
-	default:
-		c.client.DB = kv.DB(n)
-		c.ok()
+		return current, "ERR value is out of range, value must between -2147483648 and 2147483647"
+	case n != 0 && c.checksSlots:
+		return current, "ERR SELECT is not allowed in cluster mode"
+	case n < 0 || n >= int64(c.limits.Databases):
+		return current, command.ErrDB
 	}
+	return kv.DB(n), ""
 }
 
 func (h *connectionHandler) authenticate(c *call) {
@@ -146,7 +155,7 @@ func (h *connectionHandler) applyHelloOptions(c *call, args [][]byte) string {
 			c.client.Name = string(args[i+1])
 			i++
 		default:
-			return "ERR Syntax error in HELLO option '" + command.Clip(args[i], maxEchoedBytes) + "'"
+			return "ERR Syntax error in HELLO option '" + spec.Clip(args[i], maxEchoedBytes) + "'"
 		}
 	}
 	if !c.client.authenticated {

@@ -9,7 +9,7 @@ import (
 // for concurrent use.
 type Counters struct {
 	hits, misses int64
-	commands     []commandTotal // indexed by commandSpec.index
+	commands     []commandTotal // indexed by commandSpec.Index
 	errors       map[string]int64
 }
 
@@ -36,7 +36,7 @@ func (c *Counters) Add(n *Counts) {
 	c.hits += n.hits
 	c.misses += n.misses
 	for i := range n.commands {
-		t, to := &n.commands[i], &c.commands[n.commands[i].cmd.index]
+		t, to := &n.commands[i], &c.commands[n.commands[i].cmd.Index]
 		to.calls, to.micros = to.calls+t.calls, to.micros+t.micros
 		to.failed, to.rejected = to.failed+t.failed, to.rejected+t.rejected
 		to.latency.add(t.calls, t.micros/max(t.calls, 1))

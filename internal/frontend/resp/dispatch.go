@@ -1,6 +1,10 @@
 package resp
 
-import "github.com/distributedstorage/ds/internal/command"
+import (
+	"strings"
+
+	"github.com/distributedstorage/ds/internal/command"
+)
 
 // dispatcher routes a parsed command to its handler, and the core's response to the command's render
 // function. It also decides when a command must wait for earlier ones.
@@ -57,31 +61,27 @@ func (d *dispatcher) dispatch(argv [][]byte, size int) bool {
 	return consumed
 }
 
-// resolve sets c.spec and validates the command. If it returns false, the command was rejected.
+// resolve sets c.cmd and validates the command. If it returns false, the command was rejected.
 func (d *dispatcher) resolve(c *call) bool {
 	tx := &d.handlers.transaction.tx
-	c.spec = lookup(c.argv[0])
-	if c.spec == nil && isHTTP(c.argv[0]) {
+	c.cmd = lookup(c.argv...)
+	if c.cmd == nil && isHTTP(c.argv[0]) {
 		d.host.ReportSuspicious(c.client.id, SpeaksHTTP)
 		c.client.quitting = true
 		return false
 	}
-	if c.spec != nil && len(c.spec.subcommands) > 0 && len(c.argv) > 1 {
-		if c.spec = c.spec.subcommand(c.argv[1]); c.spec == nil {
-			tx.reject(c, unknownSubcommandText(c.argv))
-			return false
-		}
+	if c.cmd == nil {
+		tx.reject(c, unknownCommandText(c.argv))
+		return false
 	}
-	text := d.prechecks.validate(c.spec, c.argv)
+	text := d.prechecks.validate(c.cmd, c.argv)
 	if text == "" {
 		return true
 	}
-	if c.spec != nil {
-		c.stats.counts.forCommand(c.spec).rejected++
-	}
-	if c.spec != nil && c.spec.name == "exec" && tx.open {
+	c.stats.counts.forCommand(c.cmd).rejected++
+	if c.cmd.exec {
 		if tx.reset(); text != errCrossSlot {
-			text = errExecAbortPrefix + text
+			text = errExecAbortPrefix + strings.TrimPrefix(text, "ERR ")
 		}
 		c.fail(text)
 	} else {
@@ -93,14 +93,14 @@ func (d *dispatcher) resolve(c *call) bool {
 // start runs a valid command, or queues it in the open transaction. It returns false if the command
 // must wait.
 func (d *dispatcher) start(c *call) bool {
-	h, spec := &d.handlers, c.spec
+	h, cmd := &d.handlers, c.cmd
 	if c.client.checks&CheckPauseWrites != 0 {
 		if d.pausedBy = d.prechecks.pausedBy(c); d.pausedBy != 0 {
 			d.wait = waitPause
 			return false
 		}
 	}
-	if h.transaction.tx.open && !spec.immediate && spec.name != "quit" && spec.name != "reset" {
+	if h.transaction.tx.open && cmd.inMulti != immediate {
 		if c.client.checks&CheckMonitors != 0 {
 			h.monitor.feed(c)
 		}
@@ -112,23 +112,23 @@ func (d *dispatcher) start(c *call) bool {
 		d.wait = waitDrained
 		return false
 	}
-	if spec.atomic && !c.requests.overlap.admits() {
+	if cmd.atomic && !c.requests.overlap.admits() {
 		d.wait = waitOverlap
 		return false
 	}
-	if n := spec.valueCount(len(c.argv)); n > 0 && !c.requests.window.admits(n) {
+	if n := cmd.valueCount(len(c.argv)); n > 0 && !c.requests.window.admits(n) {
 		d.wait, d.waitingValues = waitValues, n
 		return false
 	}
 	if c.client.checks != 0 && !d.prechecks.beforeRun(c) {
 		return true
 	}
-	c.client.Command, c.started = spec.name, true
-	if (spec.commits || spec.storesCode || spec.immediate) && d.barrier.required(spec) {
+	c.client.Command, c.started = cmd.name, true
+	if (cmd.commits || cmd.storesCode || cmd.exec) && d.barrier.required(cmd) {
 		d.barrier.runBehind(h, c)
 		d.wait = waitDrained
 	} else {
-		spec.run(h, c)
+		cmd.run(h, c)
 	}
 	c.started = false
 	if exclusive {
@@ -154,24 +154,15 @@ func (d *dispatcher) stillWaiting() bool {
 }
 
 // render appends the reply of a command whose last response is res.
-func (d *dispatcher) render(b []byte, res response) []byte {
-	if m := d.call.requests.multiRound; m != nil {
-		d.call.requests.multiRound = nil
-		return m.render(b, res.slot.resp3)
-	}
-	if render := res.slot.cmd.render; render != nil {
-		return render(&d.handlers, b, res)
-	}
-	return res.appendAsReply(b, d.call.client.limits.MaxReply)
-}
+func (d *dispatcher) render(b []byte, res response) []byte { return d.call.render(&d.handlers, b, res) }
 
 // runQueued implements queuedRunner. It runs during Session.Complete, when d.call is not in use.
-func (d *dispatcher) runQueued(b []byte, spec *commandSpec, argv [][]byte) []byte {
+func (d *dispatcher) runQueued(b []byte, cmd *commandSpec, argv [][]byte) []byte {
 	c := &d.call
-	c.spec, c.argv, c.execReply, c.inExec = spec, argv, b, true
-	spec.run(&d.handlers, c)
-	b = c.execReply
-	c.argv, c.execReply, c.inExec = nil, nil, false
+	c.cmd, c.argv, c.nestedReply, c.nested = cmd, argv, b, true
+	cmd.run(&d.handlers, c)
+	b = c.nestedReply
+	c.argv, c.nestedReply, c.nested = nil, nil, false
 	return b
 }
 

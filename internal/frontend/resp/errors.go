@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
@@ -19,24 +20,20 @@ func arityText(c *commandSpec) string { return command.ArityError(c.name) }
 const maxEchoedBytes = 128
 
 func unknownCommandText(argv [][]byte) string {
-	if text := command.MissingError(argv); text != "" {
+	if text := spec.MissingError(argv); text != "" {
 		return text
 	}
+	if lookup(argv[0]) != nil {
+		return "ERR unknown subcommand '" + spec.Clip(argv[1], maxEchoedBytes) + "'. Try " + strings.ToUpper(string(argv[0])) + " HELP."
+	}
 	var t strings.Builder
-	t.WriteString("ERR unknown command '" + command.Clip(argv[0], maxEchoedBytes) + "', with args beginning with: ")
+	t.WriteString("ERR unknown command '" + spec.Clip(argv[0], maxEchoedBytes) + "', with args beginning with: ")
 	for used, i := 0, 1; i < len(argv) && used < maxEchoedBytes; i++ {
-		word := "'" + command.Clip(argv[i], maxEchoedBytes-used) + "' "
+		word := "'" + spec.Clip(argv[i], maxEchoedBytes-used) + "' "
 		used += len(word)
 		t.WriteString(word)
 	}
 	return t.String()
-}
-
-func unknownSubcommandText(argv [][]byte) string {
-	if text := command.MissingError(argv); text != "" {
-		return text
-	}
-	return "ERR unknown subcommand '" + command.Clip(argv[1], maxEchoedBytes) + "'. Try " + strings.ToUpper(string(argv[0])) + " HELP."
 }
 
 // worseFault picks the fault to report for a command with several requests. An unknown outcome takes
@@ -53,5 +50,5 @@ func worseFault(a, b fault.Kind) fault.Kind {
 
 // usageText returns the error for a subcommand of parent that has too many arguments.
 func usageText(parent string, argv [][]byte) string {
-	return "ERR unknown subcommand or wrong number of arguments for '" + command.Clip(argv[1], maxEchoedBytes) + "'. Try " + parent + " HELP."
+	return "ERR unknown subcommand or wrong number of arguments for '" + spec.Clip(argv[1], maxEchoedBytes) + "'. Try " + parent + " HELP."
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 // functionHandler implements FUNCTION. FCALL is a variant of EVAL: see scriptHandler.
@@ -17,8 +18,8 @@ type libraryChange func(script.Libraries) (next script.Libraries, text string)
 
 // parseLibraryChange parses FUNCTION LOAD, DELETE, FLUSH or RESTORE, and compiles its libraries. loaded is
 // the name of the library of FUNCTION LOAD. text is an error reply, or "".
-func parseLibraryChange(spec *commandSpec, args [][]byte) (change libraryChange, loaded, text string) {
-	switch spec.name {
+func parseLibraryChange(cmd *commandSpec, args [][]byte) (change libraryChange, loaded, text string) {
+	switch cmd.name {
 	case "function|load":
 		return parseFunctionLoad(args)
 	case "function|restore":
@@ -49,7 +50,7 @@ func parseFunctionLoad(args [][]byte) (change libraryChange, loaded, text string
 	options, source := args[:len(args)-1], args[len(args)-1]
 	for _, o := range options {
 		if !command.EqualFold(o, "replace") {
-			return nil, "", "ERR Unknown option given: " + command.Clip(o, maxEchoedBytes)
+			return nil, "", "ERR Unknown option given: " + spec.Clip(o, maxEchoedBytes)
 		}
 	}
 	l, text := script.CompileLibrary(string(source))
@@ -69,7 +70,7 @@ func parseFunctionRestore(args [][]byte) (change libraryChange, text string) {
 	if len(args) > 2 {
 		return nil, functionSyntaxText("restore")
 	} else if len(args) == 2 {
-		policy = strings.ToLower(command.Clip(args[1], maxEchoedBytes))
+		policy = strings.ToLower(spec.Clip(args[1], maxEchoedBytes))
 	}
 	if policy != "append" && policy != "replace" && policy != "flush" {
 		return nil, "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE."
@@ -93,7 +94,7 @@ func parseFunctionRestore(args [][]byte) (change libraryChange, text string) {
 
 // change runs FUNCTION LOAD, DELETE, FLUSH or RESTORE.
 func (h *functionHandler) change(c *call) {
-	change, loaded, text := parseLibraryChange(c.spec, c.argv[2:])
+	change, loaded, text := parseLibraryChange(c.cmd, c.argv[2:])
 	if text == "" {
 		h.host.WithScripts(func(cache *script.Cache) {
 			var next script.Libraries
@@ -116,7 +117,7 @@ func (h *functionHandler) change(c *call) {
 func previewLibraries(s script.Libraries, queued []queuedCommand) script.Libraries {
 	for i := range queued {
 		it := &queued[i]
-		if !it.cmd.storesCode || !it.cmd.write || it.denial != "" { // SCRIPT LOAD and SCRIPT FLUSH are no writes
+		if !it.cmd.storesCode || !it.cmd.Writes() || it.reply != nil { // SCRIPT LOAD and SCRIPT FLUSH are no writes
 			continue
 		}
 		if change, _, text := parseLibraryChange(it.cmd, it.argv[2:]); text == "" {
@@ -141,7 +142,7 @@ func (h *functionHandler) list(c *call) {
 		case !withCode && command.EqualFold(args[0], "withcode"):
 			withCode = true
 		case filtered || !command.EqualFold(args[0], "libraryname"):
-			c.fail("ERR Unknown argument " + command.Clip(args[0], maxEchoedBytes))
+			c.fail("ERR Unknown argument " + spec.Clip(args[0], maxEchoedBytes))
 			return
 		case len(args) == 1:
 			c.fail("ERR library name argument was not given")
@@ -153,7 +154,7 @@ func (h *functionHandler) list(c *call) {
 	}
 	var list []*script.Library
 	for _, l := range currentLibraries(h.host).Sorted() {
-		if match, _ := command.Match(pattern, []byte(strings.ToLower(l.Name))); match || !filtered {
+		if match, _ := spec.Match(pattern, []byte(strings.ToLower(l.Name))); match || !filtered {
 			list = append(list, l)
 		}
 	}

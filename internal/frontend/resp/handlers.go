@@ -51,11 +51,11 @@ func (h *handlers) init(host Host, c *call, messages *messageWriter, checks chec
 	h.monitor = monitorHandler{host: host}
 	h.pause = pauseHandler{host: host, checks: checks}
 	h.pubsub = pubsubHandler{host: host, messages: messages}
-	h.scripts = scriptHandler{host: host, client: client, stats: c.stats, auth: &h.auth, monitor: &h.monitor, tracking: &h.tracking}
+	h.scripts = scriptHandler{host: host, handlers: h, client: client, stats: c.stats, auth: &h.auth, monitor: &h.monitor, tracking: &h.tracking}
 	h.server = serverHandler{host: host}
 	h.slowLog = slowLogHandler{host: host}
 	h.tracking = trackingHandler{host: host, client: client, tx: tx}
-	h.transaction = transactionHandler{stats: c.stats, auth: &h.auth, keys: &h.keys, scripts: &h.scripts, runner: runner}
+	h.transaction = transactionHandler{handlers: h, stats: c.stats, auth: &h.auth, keys: &h.keys, scripts: &h.scripts, runner: runner}
 }
 
 // runFunc executes a command.

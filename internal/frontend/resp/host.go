@@ -12,7 +12,7 @@ import (
 // so that each handler depends only on the part that it uses.
 //
 // A session calls the host from inside its own methods. So an implementation must not call the
-// session, nor wait for a goroutine that does.
+// session, nor wait for a goroutine that does. Scripts also call it, under the core's lock; see stepHost.
 type Host interface {
 	Clock
 	BatchHost
@@ -34,6 +34,8 @@ type Host interface {
 type Clock interface {
 	// Now returns the wall clock time in Unix milliseconds.
 	Now() int64
+	// WallMicros returns the wall clock time in Unix microseconds.
+	WallMicros() int64
 	// Micros returns a monotonic time in microseconds, for measuring durations.
 	Micros() int64
 }

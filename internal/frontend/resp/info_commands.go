@@ -125,6 +125,7 @@ func (f *ServerInfo) sections(cluster *Cluster, role []Setting) []infoSection {
 			{"used_memory", n(f.DataBytes)}, {"used_memory_human", humanBytes(f.DataBytes)},
 			{"used_memory_rss", n(f.Resident)}, {"used_memory_rss_human", humanBytes(f.Resident)},
 			{"used_memory_peak", n(f.PeakResident)}, {"used_memory_peak_human", humanBytes(f.PeakResident)},
+			{"used_memory_peak_perc", fmt.Sprintf("%.2f%%", 100*float64(f.Resident)/float64(max(f.PeakResident, 1)))},
 			{"total_system_memory", n(f.MemoryLimit)}, {"total_system_memory_human", humanBytes(f.MemoryLimit)},
 			{"maxmemory", n(f.Limit.Bytes)}, {"maxmemory_human", humanBytes(f.Limit.Bytes)},
 			{"maxmemory_policy", f.Limit.Policy.String()}, {"mem_fragmentation_ratio", fmt.Sprintf("%.2f", float64(f.Resident)/float64(max(f.UsedMemory, 1)))}, {"mem_allocator", "go"},
@@ -160,9 +161,9 @@ func kilobytes(bytes int64) string { return fmt.Sprintf("%.2f", float64(bytes)/1
 // commandStats returns the statistics of the commands that were used, sorted by name. Their time runs from
 // the start of a command to its reply.
 func (c *Counters) commandStats() (fields []Setting) {
-	for _, name := range slices.Sorted(maps.Keys(commands)) {
-		if n := &c.commands[commands[name].index]; n.calls+n.rejected > 0 {
-			fields = append(fields, Setting{"cmdstat_" + name, fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
+	for _, cmd := range sortedCommands() {
+		if n := &c.commands[cmd.Index]; n.calls+n.rejected > 0 {
+			fields = append(fields, Setting{"cmdstat_" + cmd.name, fmt.Sprintf("calls=%d,usec=%d,usec_per_call=%.2f,rejected_calls=%d,failed_calls=%d",
 				n.calls, n.micros, float64(n.micros)/float64(max(n.calls, 1)), n.rejected, n.failed)})
 		}
 	}

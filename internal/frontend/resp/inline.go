@@ -3,7 +3,7 @@ package resp
 import (
 	"bytes"
 
-	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 // parseInline parses an inline command: words on one line, quoted as in Redis.
@@ -113,12 +113,12 @@ func appendEscape(word, b []byte) ([]byte, int) {
 func isSpace(c byte) bool { return c == ' ' || c >= '\t' && c <= '\r' }
 
 func isHex(c byte) bool {
-	return c >= '0' && c <= '9' || command.Lower(c) >= 'a' && command.Lower(c) <= 'f'
+	return c >= '0' && c <= '9' || spec.Lower(c) >= 'a' && spec.Lower(c) <= 'f'
 }
 
 func hexDigit(c byte) byte {
 	if c <= '9' {
 		return c - '0'
 	}
-	return command.Lower(c) - 'a' + 10
+	return spec.Lower(c) - 'a' + 10
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 // This file implements COMMAND, its subcommands, and the HELP subcommand of every command. They only read
@@ -13,8 +14,8 @@ import (
 // commandAll implements COMMAND without arguments.
 func commandAll(c *call) {
 	b := appendArray(c.buffer(), len(topLevelCommands))
-	for _, spec := range topLevelCommands {
-		b = spec.appendInfo(b, c.client.Resp3)
+	for _, cmd := range topLevelCommands {
+		b = cmd.appendInfo(b, c.client.Resp3)
 	}
 	c.reply(b)
 }
@@ -30,8 +31,8 @@ func commandInfo(c *call) {
 	}
 	b := appendArray(c.buffer(), len(c.argv)-2)
 	for _, name := range c.argv[2:] {
-		if spec := lookupFullName(name); spec != nil {
-			b = spec.appendInfo(b, c.client.Resp3)
+		if cmd := lookupFullName(name); cmd != nil {
+			b = cmd.appendInfo(b, c.client.Resp3)
 		} else {
 			b = appendNull(b, c.client.Resp3)
 		}
@@ -41,25 +42,25 @@ func commandInfo(c *call) {
 
 // lookupFullName returns the command or subcommand with a name such as "client|list", or nil.
 func lookupFullName(name []byte) *commandSpec {
-	if len(name) > maxCommandName {
+	if len(name) > spec.MaxName {
 		return nil
 	}
-	return commands[strings.ToLower(string(name))]
+	return named(strings.ToLower(string(name)))
 }
 
 func commandDocs(c *call) {
 	var list []*commandSpec
 	for _, name := range c.argv[2:] {
-		if spec := lookupFullName(name); spec != nil {
-			list = append(list, spec)
+		if cmd := lookupFullName(name); cmd != nil {
+			list = append(list, cmd)
 		}
 	}
 	if len(c.argv) == 2 {
 		list = topLevelCommands
 	}
 	b := appendMap(c.buffer(), len(list), c.client.Resp3)
-	for _, spec := range list {
-		b = spec.appendDocs(appendBulkString(b, spec.name), c.client.Resp3)
+	for _, cmd := range list {
+		b = cmd.appendDocs(appendBulkString(b, cmd.name), c.client.Resp3)
 	}
 	c.reply(b)
 }
@@ -78,8 +79,8 @@ func commandList(c *call) {
 		case command.EqualFold(c.argv[3], "aclcat"):
 			pick = inCategory(value)
 		case command.EqualFold(c.argv[3], "pattern"):
-			pick = func(spec *commandSpec) bool {
-				match, _ := command.Match([]byte(value), []byte(spec.name))
+			pick = func(cmd *commandSpec) bool {
+				match, _ := spec.Match([]byte(value), []byte(cmd.name))
 				return match
 			}
 		default:
@@ -103,14 +104,14 @@ func commandNames(pick func(*commandSpec) bool) (list []string) {
 }
 
 func inCategory(name string) func(*commandSpec) bool {
-	return func(c *commandSpec) bool { return hasWord(c.ACL, name) }
+	return func(c *commandSpec) bool { return slices.Contains(c.Categories, name) }
 }
 
 func subcommandHelp(c *call) {
-	parent, _, _ := strings.Cut(c.spec.name, "|")
+	parent, _, _ := strings.Cut(c.cmd.name, "|")
 	name := strings.ToUpper(parent)
 	lines := []string{name + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"}
-	for _, sub := range commands[parent].subcommands {
+	for _, sub := range named(parent).subcommands {
 		_, word, _ := strings.Cut(sub.name, "|")
 		lines = append(lines, strings.ToUpper(word), "    "+sub.Summary)
 	}
@@ -124,25 +125,25 @@ func subcommandHelp(c *call) {
 // commandGetKeys implements COMMAND GETKEYS and COMMAND GETKEYSANDFLAGS.
 func commandGetKeys(c *call) {
 	args := c.argv[2:]
-	spec := lookupWithSubcommand(args)
+	cmd := lookup(args...)
 	switch {
-	case spec == nil:
+	case cmd == nil:
 		c.fail("ERR Invalid command specified")
 		return
-	case spec.Spec == "" || spec.Spec == "not_key":
+	case !cmd.HasKeys():
 		c.fail("ERR The command has no key arguments")
 		return
-	case !spec.AcceptsArgCount(len(args)):
+	case !cmd.AcceptsArgCount(len(args)):
 		c.fail("ERR Invalid number of arguments specified for command")
 		return
 	}
-	if from, to := spec.CountedKeys(args); (spec.NumKeys > 0 || spec.ReadsStreams()) && from == to && !spec.script {
+	if from, to := cmd.CountedKeys(args); (cmd.NumKeys > 0 || cmd.ReadsStreams()) && from == to && !cmd.script {
 		c.fail("ERR Invalid arguments specified for command")
 		return
 	}
-	b := appendArray(c.buffer(), len(slices.Collect(spec.KeyIndexes(args))))
-	for i, flags := range spec.KeyFlags(spec.name, args) {
-		if c.spec.name == "command|getkeys" {
+	b := appendArray(c.buffer(), len(slices.Collect(cmd.KeyIndexes(args))))
+	for i, flags := range cmd.KeyFlags(args) {
+		if c.cmd.name == "command|getkeys" {
 			b = appendBulk(b, args[i])
 		} else {
 			b = appendWords(appendBulk(appendArray(b, 2), args[i]), flags, "", c.client.Resp3)

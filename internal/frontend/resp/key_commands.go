@@ -26,29 +26,25 @@ func keyCommands() []commandSpec {
 // execute parses a command and submits it to the core. A single-key command takes a path that does not
 // allocate.
 func (h *keyHandler) execute(c *call) {
-	spec, a := c.spec, &h.args
-	if text := spec.keyCommand.ParseArgs(c.argv, a, c.client.limits.Databases); text != "" {
+	cmd, a := c.cmd, &h.args
+	if text := cmd.keyCommand.ParseArgs(c.argv, a, c.client.limits.Databases); text != "" {
 		c.fail(text)
 		return
 	}
-	if text := c.client.user.CheckPatterns(spec.name, &spec.Metadata, c.argv); text != "" {
-		c.fail(text)
-		return
-	}
-	if spec.keyCommand == command.Watch {
+	if cmd.keyCommand == command.Watch {
 		a.N = command.BoolToInt(!h.tx.watching) // 1 for the first WATCH, which clears earlier watches
 		h.tx.watching = true
 	}
-	if spec.keyCommand.RunAll == nil && spec.LastKey(len(c.argv)) == spec.First && spec.keyCommand.Fold != command.List {
-		h.submitOnKey(c, c.argv[spec.First])
+	if cmd.keyCommand.RunAll == nil && cmd.LastKey(len(c.argv)) == cmd.First && cmd.keyCommand.Fold != command.List {
+		h.submitOnKey(c, c.argv[cmd.First])
 		return
 	}
-	waits := spec.waits(c.argv)
-	if from, to := spec.CountedKeys(c.argv); spec.ReadsStreams() && to == from+1 && !waits {
+	waits := cmd.waits(c.argv)
+	if from, to := cmd.CountedKeys(c.argv); cmd.ReadsStreams() && to == from+1 && !waits {
 		h.submitOnKey(c, c.argv[from])
 		return
 	}
-	p, text := step.NewStatement(spec.keyCommand, c.argv, a, c.client.DB)
+	p, text := step.NewStatement(cmd.keyCommand, c.argv, a, c.client.DB)
 	if text != "" {
 		c.fail(text)
 		return
@@ -63,7 +59,7 @@ func (h *keyHandler) execute(c *call) {
 // submitOnKey submits a parsed single-key command.
 func (h *keyHandler) submitOnKey(c *call, key []byte) {
 	in := c.submit(step.OpCommand, key)
-	in.Cmd, in.Args = c.spec.keyCommand, h.args
+	in.Cmd, in.Args = c.cmd.keyCommand, h.args
 	in.MayStream = !c.replies.at(c.requests.seq).suppress
 }
 
@@ -73,9 +69,9 @@ func (c *commandSpec) waits(argv [][]byte) bool {
 }
 
 // newStatement parses a command into a statement of a transaction. text is the error reply, or "".
-func (h *keyHandler) newStatement(spec *commandSpec, argv [][]byte, db kv.DB, databases int) (stmt step.Statement, text string) {
-	if text = spec.keyCommand.ParseArgs(argv, &h.args, databases); text != "" {
+func (h *keyHandler) newStatement(cmd *commandSpec, argv [][]byte, db kv.DB, databases int) (stmt step.Statement, text string) {
+	if text = cmd.keyCommand.ParseArgs(argv, &h.args, databases); text != "" {
 		return stmt, text
 	}
-	return step.NewStatement(spec.keyCommand, argv, &h.args, db)
+	return step.NewStatement(cmd.keyCommand, argv, &h.args, db)
 }

@@ -14,8 +14,8 @@ type keyCount struct {
 	listing    bool // counting has ended
 }
 
-// allPartitions is an encoded partition set: see wire.AppendPartitions.
-var allPartitions = bytes.Repeat([]byte{0xff}, kv.Partitions/8)
+// These are encoded partition sets: see wire.AppendPartitions.
+var allPartitions, noPartitions = bytes.Repeat([]byte{0xff}, kv.Partitions/8), make([]byte, kv.Partitions/8)
 
 func (c *keyCount) runnable() bool {
 	return (c.listing || c.inFlight == 0) && c.keyListing.runnable()

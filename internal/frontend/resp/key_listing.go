@@ -2,6 +2,7 @@ package resp
 
 import (
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
@@ -119,7 +120,7 @@ func (l *keyListing) addPage(page []byte) {
 		}
 		hit := true
 		if l.match != nil {
-			if hit, ok = command.Match(l.match, e.Key); !ok {
+			if hit, ok = spec.Match(l.match, e.Key); !ok {
 				l.errText = command.ErrPatternTooSlow
 			}
 		}

@@ -35,12 +35,14 @@ func (h *keyspaceHandler) scan(c *call) {
 		c.fail(text)
 		return
 	}
-	if cursor>>cursorBits != 0 {
+	if cursor>>longCursorBits != 0 {
 		// SCAN never returns a cursor this large. Treat it as the end of the keyspace.
 		c.reply(append(c.buffer(), "*2\r\n$1\r\n0\r\n*0\r\n"...))
 		return
 	}
-	sc.from = kv.Hash(cursor << cursorShift)
+	if sc.from = kv.Hash(cursor << cursorShift); cursor>>cursorBits != 0 {
+		sc.from = kv.Hash(cursor << (64 - longCursorBits))
+	}
 	c.startMultiRound(&sc)
 }
 
@@ -81,21 +83,22 @@ func otherTypes(name []byte) (set uint8) {
 	return set
 }
 
-func (h *keyspaceHandler) flushDB(c *call) {
-	if !isValidFlushMode(c.argv[1:]) {
-		c.fail(command.ErrSyntax)
-		return
-	}
-	c.submit(step.OpFlush, nil).Gated = true
-}
-
-func (h *keyspaceHandler) flushAll(c *call) {
-	if !isValidFlushMode(c.argv[1:]) {
+func (h *keyspaceHandler) flush(c *call) {
+	db, ok := parseFlush(c.cmd, c.argv, c.client.DB)
+	if !ok {
 		c.fail(command.ErrSyntax)
 		return
 	}
 	in := c.submit(step.OpFlush, nil)
-	in.DB, in.Gated = step.AllDatabases, true
+	in.DB, in.Gated = db, true
+}
+
+// parseFlush returns the database that FLUSHDB empties, or step.AllDatabases for FLUSHALL.
+func parseFlush(cmd *commandSpec, argv [][]byte, selected kv.DB) (db kv.DB, ok bool) {
+	if cmd.inMulti == flushesAll {
+		selected = step.AllDatabases
+	}
+	return selected, isValidFlushMode(argv[1:])
 }
 
 func (h *keyspaceHandler) swapDB(c *call) {

@@ -1,13 +1,12 @@
 package resp
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
 	"math/bits"
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 // latencyHandler implements the LATENCY subcommands.
@@ -40,10 +39,10 @@ var CommandKinds = [...]string{"read", "write", "other"}
 // Histograms returns the latency histogram for each of CommandKinds.
 func (c *Counters) Histograms() (all [len(CommandKinds)]Histogram) {
 	for _, r := range commands {
-		to, t := &all[2], &c.commands[r.index]
+		to, t := &all[2], &c.commands[r.Index]
 		if r.reads {
 			to = &all[0]
-		} else if r.write {
+		} else if r.Writes() {
 			to = &all[1]
 		}
 		to.Micros += t.micros
@@ -78,17 +77,17 @@ func (h *latencyHandler) histogram(c *call) {
 	counters := h.host.ServerInfo().Counters
 	var list []*commandSpec
 	if len(c.argv) == 2 {
-		list = slices.SortedFunc(maps.Values(commands), func(a, b *commandSpec) int { return cmp.Compare(a.name, b.name) })
+		list = sortedCommands()
 	}
 	for _, name := range c.argv[2:] {
 		if r := lookupFullName(name); r != nil {
 			list = append(append(list, r), r.subcommands...)
 		}
 	}
-	list = slices.DeleteFunc(list, func(r *commandSpec) bool { return counters.commands[r.index].calls == 0 })
+	list = slices.DeleteFunc(list, func(r *commandSpec) bool { return counters.commands[r.Index].calls == 0 })
 	b := appendMap(c.buffer(), len(list), c.client.Resp3)
 	for _, r := range list {
-		b = counters.commands[r.index].latency.append(appendBulkString(b, r.name), c.client.Resp3)
+		b = counters.commands[r.Index].latency.append(appendBulkString(b, r.name), c.client.Resp3)
 	}
 	c.reply(b)
 }
@@ -151,7 +150,7 @@ func (h *latencyHandler) latest(c *call) {
 func (h *latencyHandler) graph(c *call) {
 	l := h.snapshot(c.argv[2])
 	if len(l.samples) == 0 {
-		c.fail("ERR No samples available for event '" + command.Clip(c.argv[2], maxEchoedBytes) + "'")
+		c.fail("ERR No samples available for event '" + spec.Clip(c.argv[2], maxEchoedBytes) + "'")
 		return
 	}
 	low, high := l.samples[0].millis, int64(0)

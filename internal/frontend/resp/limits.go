@@ -11,6 +11,8 @@ type Limits struct {
 	MaxValue   int // bytes; a longer value gets an error
 	MaxCommand int // total bytes of a command's arguments; more get an error
 	MaxReply   int // bytes of a reply built from several keys or partitions; a longer one becomes an error
+	// MaxTransaction is the estimated bytes of the commands that one MULTI may queue.
+	MaxTransaction int
 
 	MaxArguments int // arguments of a command; more get an error
 	MaxInline    int // bytes of an inline command or a length line; more close the connection
@@ -26,7 +28,7 @@ type Limits struct {
 func DefaultLimits() Limits {
 	return Limits{
 		Databases: 16,
-		MaxKey:    64 << 10, MaxValue: 4 << 20, MaxCommand: 64 << 20, MaxReply: 32 << 20,
+		MaxKey:    64 << 10, MaxValue: 4 << 20, MaxCommand: 64 << 20, MaxReply: 32 << 20, MaxTransaction: 256 << 20,
 		MaxArguments: 1 << 20, MaxInline: 64 << 10, MaxBulk: 512 << 20,
 		MaxPending: 4096, MaxOut: 256 << 10, ValueWindow: 32 << 20,
 		Script: script.DefaultLimits,
@@ -45,6 +47,9 @@ const (
 	keysPerPage = 1024
 	// maxScanCount caps the COUNT of SCAN. COUNT is only a hint, so a larger one is not an error.
 	maxScanCount = 1 << 16
+
+	// smallTransaction is the bytes that MULTI may queue without backpressure: some 500 short commands.
+	smallTransaction = 256 << 10
 
 	// maxIdleBuffer is the largest input or output buffer that is kept for reuse, in bytes.
 	maxIdleBuffer = 128 << 10

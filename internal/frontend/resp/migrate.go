@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
@@ -23,7 +24,7 @@ type migrateHandler struct {
 
 // migration is a MIGRATE in progress.
 type migration struct {
-	options  command.Migration
+	options  spec.Migration
 	target   Target
 	keys     [][]byte   // those that are left; the first is the current one
 	greeting [][]string // the AUTH and SELECT that the target has not accepted yet
@@ -54,7 +55,7 @@ const errKeyChanged = "ERR the key was written or has expired during MIGRATE, an
 
 func (h *migrateHandler) migrate(c *call) {
 	argv, _ := cloneArgv(c.argv) // the input buffer is reused
-	options, text := command.ParseMigration(argv)
+	options, text := spec.ParseMigration(argv)
 	switch {
 	case text != "":
 		c.fail(text)

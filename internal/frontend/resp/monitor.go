@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/frontend/pubsub"
 	"github.com/distributedstorage/ds/internal/kv"
 )
@@ -29,12 +30,12 @@ func (h *monitorHandler) monitor(c *call) {
 // feed sends the command to the monitoring clients. As in Redis, administrative commands are omitted and
 // passwords are redacted.
 func (h *monitorHandler) feed(c *call) {
-	if hasWord(c.spec.Flags, "admin") {
+	if c.cmd.Is(spec.Admin) {
 		return
 	}
 	line := h.linePrefix(c.client.DB, h.host.Addr(c.client.id))
 	hide := 0
-	if c.spec.name == "auth" {
+	if c.cmd.name == "auth" {
 		hide = len(c.argv)
 	}
 	for i, a := range c.argv {
@@ -46,7 +47,7 @@ func (h *monitorHandler) feed(c *call) {
 		default:
 			line = appendQuoted(line, a)
 		}
-		switch name := c.spec.name; {
+		switch name := c.cmd.name; {
 		case name == "hello" && command.EqualFold(a, "auth"), name == "migrate" && command.EqualFold(a, "auth2"):
 			hide = 2
 		case name == "migrate" && command.EqualFold(a, "auth"):

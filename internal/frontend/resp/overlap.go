@@ -44,13 +44,13 @@ func (w *overlapWindow) finish(sl *slot) {
 // isExclusive reports whether the command must wait for the pending ones, and hold back later ones.
 func (d *dispatcher) isExclusive(c *call) bool {
 	switch tx := &d.handlers.transaction.tx; {
-	case c.spec.keyCommand != nil && c.spec.keyCommand.FindsKeys != nil:
-		return c.spec.keyCommand.FindsKeys(c.argv)
-	case !c.spec.atomic || c.client.checks&(CheckMonitors|checkTracking) != 0:
+	case c.cmd.keyCommand != nil && c.cmd.keyCommand.FindsKeys != nil:
+		return c.cmd.keyCommand.FindsKeys(c.argv)
+	case !c.cmd.atomic || c.client.checks&(CheckMonitors|checkTracking) != 0:
 		// Monitors see a script's commands, and tracking releases its keys, only when it has ended.
-		return c.spec.exclusive || c.spec.waits(c.argv)
-	case c.spec.script:
-		c.script, _ = d.handlers.scripts.resolve(c.spec, c.argv[1])
+		return c.cmd.exclusive || c.cmd.waits(c.argv)
+	case c.cmd.script:
+		c.script, _ = d.handlers.scripts.resolve(c.cmd, c.argv[1])
 		return c.script == nil || !c.script.DeclaresKeys()
 	default:
 		// The end of an EXEC drops its client's watches, but a later WATCH is exclusive and waits for that.

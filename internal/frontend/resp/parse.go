@@ -6,6 +6,8 @@ import (
 	"strconv"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // parseResult is the result of one call of parser.next.
@@ -182,8 +184,9 @@ func (p *parser) parseBulkHeader(b []byte, authenticated bool) parseResult {
 	}
 	p.need, p.state = int(n), atBody
 	p.total += p.need
+	// A stored key may exceed Limits.MaxKey, so admission decides about arguments up to kv.MaxKey.
 	tooLong := p.need > max(p.limits.MaxKey, p.limits.MaxValue)
-	if !p.skipping && (tooLong || p.total > p.limits.MaxCommand) {
+	if !p.skipping && (tooLong && p.need > kv.MaxKey || p.total > p.limits.MaxCommand) {
 		p.startSkipping(b, tooLong)
 	}
 	return parseOK
@@ -194,7 +197,7 @@ func (p *parser) startSkipping(b []byte, tooLong bool) {
 	p.skipping = true
 	p.exceeded = exceededLimit{index: p.argc - p.left, length: p.need}
 	if !tooLong {
-		p.exceeded.text = "ERR the command is longer than the limit of " + strconv.Itoa(p.limits.MaxCommand) + " bytes"
+		p.exceeded.text = "ERR the command is longer than the limit of " + strconv.Itoa(p.limits.MaxCommand) + " bytes, which grows with --transaction-budget"
 	}
 	if len(p.args) > 0 {
 		name := b[p.args[0].from:p.args[0].to]
@@ -248,19 +251,7 @@ func (p *parser) limitErrorText(c *commandSpec) string {
 		return r.text
 	}
 	if c != nil && c.isKey(r.index, p.argc) {
-		return keyLimitText(r.length, p.limits.MaxKey)
+		return command.KeyLimitText(r.length, p.limits.MaxKey)
 	}
-	return valueLimitText(r.name, r.length, p.limits.MaxValue)
-}
-
-func keyLimitText(n, limit int) string {
-	return "ERR key of " + strconv.Itoa(n) + " bytes is longer than the limit of " + strconv.Itoa(limit) + " bytes (--max-key)"
-}
-
-func valueLimitText(commandName []byte, n, limit int) string {
-	text := "ERR value of " + strconv.Itoa(n) + " bytes is longer than the limit of " + strconv.Itoa(limit) + " bytes (--max-value)"
-	if command.EqualFold(commandName, command.Restore.Name) {
-		text += command.PayloadAdvice
-	}
-	return text
+	return command.ValueLimitText(spec.Lookup([][]byte{r.name}), r.length, p.limits.MaxValue)
 }

@@ -91,7 +91,7 @@ func TestOversizedArgumentsAreSkipped(t *testing.T) {
 		{[]string{"SET", "elevenbytes", "v"}, "ERR key of 11 bytes is longer than the limit of 10 bytes (--max-key)"},
 		{[]string{"MSET", "a", "1", "b", big, big, "c"}, "ERR value of 100000 bytes is longer than the limit of 1000 bytes (--max-value)"},
 		{[]string{big}, "ERR value of 100000 bytes is longer than the limit of 1000 bytes (--max-value)"},
-		{[]string{"MSET", "a", big[:900], "b", big[:900], "c", big[:900], "d", big[:900]}, "ERR the command is longer than the limit of 3000 bytes"},
+		{[]string{"MSET", "a", big[:900], "b", big[:900], "c", big[:900], "d", big[:900]}, "ERR the command is longer than the limit of 3000 bytes, which grows with --transaction-budget"},
 	} {
 		data := append(encodeCommand(c.words...), "PING\r\n"...)
 		peak := 0

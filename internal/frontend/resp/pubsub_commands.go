@@ -1,8 +1,7 @@
 package resp
 
 import (
-	"strings"
-
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/frontend/pubsub"
 )
 
@@ -12,17 +11,12 @@ type pubsubHandler struct {
 	messages *messageWriter
 }
 
-// subscriptionKind returns the kind of subscription that a pub/sub command refers to, from the prefix of
-// its name or subcommand.
+// subscriptionKind returns the kind of subscription that a pub/sub command refers to.
 func subscriptionKind(c *commandSpec) pubsub.Kind {
-	name := c.name
-	if _, word, sub := strings.Cut(name, "|"); sub {
-		name = word
-	}
 	switch {
-	case strings.HasPrefix(name, "psub"), strings.HasPrefix(name, "punsub"):
+	case c.Is(spec.Patterns):
 		return pubsub.Pattern
-	case strings.HasPrefix(name, "ssub"), strings.HasPrefix(name, "sunsub"), strings.HasPrefix(name, "spub"), strings.HasPrefix(name, "shard"):
+	case c.Is(spec.Shard):
 		return pubsub.Shard
 	}
 	return pubsub.Channel
@@ -31,7 +25,7 @@ func subscriptionKind(c *commandSpec) pubsub.Kind {
 const errSubscriptionLimit = "ERR the subscriptions of all clients exceed the memory limit of 64 MiB"
 
 func (h *pubsubHandler) subscribe(c *call) {
-	k, b := subscriptionKind(c.spec), c.buffer()
+	k, b := subscriptionKind(c.cmd), c.buffer()
 	for _, name := range c.argv[1:] {
 		subscribed := false
 		h.host.WithBroker(func(broker *pubsub.Broker) {
@@ -48,7 +42,7 @@ func (h *pubsubHandler) subscribe(c *call) {
 }
 
 func (h *pubsubHandler) unsubscribe(c *call) {
-	k, b, names := subscriptionKind(c.spec), c.buffer(), c.argv[1:]
+	k, b, names := subscriptionKind(c.cmd), c.buffer(), c.argv[1:]
 	if len(names) == 0 {
 		h.host.WithBroker(func(broker *pubsub.Broker) {
 			for _, name := range broker.SubscriptionNames(c.client.id, k) {
@@ -80,7 +74,7 @@ func (c *clientState) countSubscriptions(b *pubsub.Broker) {
 // remaining subscriptions, with channels and patterns counted together.
 func appendConfirmation(b []byte, c *call, k pubsub.Kind, name []byte) []byte {
 	t := &c.client.Subscriptions
-	b = appendBulkString(appendPush(b, 3, c.client.Resp3), c.spec.name)
+	b = appendBulkString(appendPush(b, 3, c.client.Resp3), c.cmd.name)
 	if name == nil {
 		b = appendNull(b, c.client.Resp3)
 	} else {
@@ -93,11 +87,17 @@ func appendConfirmation(b []byte, c *call, k pubsub.Kind, name []byte) []byte {
 }
 
 func (h *pubsubHandler) publish(c *call) {
-	sent := 0
-	h.host.WithBroker(func(b *pubsub.Broker) { sent = b.Publish(subscriptionKind(c.spec), c.argv[1], c.argv[2]) })
+	sent, kind, channel, message := 0, subscriptionKind(c.cmd), c.argv[1], c.argv[2]
+	send := func(b *pubsub.Broker) { sent = b.Publish(kind, channel, message) }
+	if c.store != nil {
+		h.host.WithBroker(func(b *pubsub.Broker) { sent = b.NumReceivers(kind, channel) })
+		c.effect = func() { h.host.WithBroker(send) }
+	} else {
+		h.host.WithBroker(send)
+	}
 	c.reply(appendInt(c.buffer(), int64(sent)))
 	// The publisher's own copy of the message must precede later replies.
-	if c.client.Subscriptions.subscribed() && !c.inExec {
+	if c.client.Subscriptions.subscribed() && !c.nested {
 		h.messages.Deliver(h.host.TakeMessages(c.client.id))
 	}
 }
@@ -113,7 +113,7 @@ func (h *pubsubHandler) channels(c *call) {
 		return
 	}
 	var list []string
-	h.host.WithBroker(func(b *pubsub.Broker) { list = b.Channels(subscriptionKind(c.spec), pattern) })
+	h.host.WithBroker(func(b *pubsub.Broker) { list = b.Channels(subscriptionKind(c.cmd), pattern) })
 	b := appendArray(c.buffer(), len(list))
 	for _, name := range list {
 		b = appendBulkString(b, name)
@@ -125,7 +125,7 @@ func (h *pubsubHandler) numSub(c *call) {
 	out := appendArray(c.buffer(), 2*(len(c.argv)-2))
 	h.host.WithBroker(func(b *pubsub.Broker) {
 		for _, name := range c.argv[2:] {
-			out = appendInt(appendBulk(out, name), int64(b.NumSubscribers(subscriptionKind(c.spec), string(name))))
+			out = appendInt(appendBulk(out, name), int64(b.NumSubscribers(subscriptionKind(c.cmd), string(name))))
 		}
 	})
 	c.reply(out)

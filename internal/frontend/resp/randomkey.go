@@ -23,7 +23,7 @@ const randomKeySample = 8
 
 func (h *keyspaceHandler) randomKey(c *call) {
 	f := &randomKeyScan{scan: newScan(randomKeySample, c.client)}
-	f.from = kv.HashKey(c.client.DB, strconv.AppendInt(nil, h.clock.Micros(), 10))
+	f.from = kv.HashKey(c.client.DB, strconv.AppendInt(nil, c.wallMicros(h.clock), 10))
 	f.draw = uint64(f.from)
 	c.startMultiRound(f)
 }

@@ -245,7 +245,7 @@ func TestConnectionReplies(t *testing.T) {
 		{"RESET", "+RESET"},
 		{"CLIENT GETNAME", "$-1"},
 		{"CONFIG GET sav?", "*2 $4 save $0"},
-		{"TIME", "*2 $10 1700000000 $1 0"},
+		{"TIME", "*2 $10 1700000000 $1 7"},
 	})
 }
 
@@ -312,7 +312,7 @@ func TestTransactions(t *testing.T) {
 		{"NOPE", "-ERR unknown command 'NOPE', with args beginning with:"},
 		{"EXEC", "-" + errExecAbort},
 		{"MULTI", "+OK"},
-		{"KEYS *", "-ERR keys is not allowed inside a transaction"},
+		{"DS KEYS", "-ERR Command not allowed inside a transaction"},
 		{"DISCARD", "+OK"},
 		{"GET a", "$1 1"},
 		{"MULTI", "+OK"},

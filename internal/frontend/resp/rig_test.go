@@ -39,8 +39,9 @@ type testHost struct {
 	posted           []*pubsub.Message
 }
 
-func (h *testHost) Now() int64    { return h.now }
-func (h *testHost) Micros() int64 { return h.now * 1000 }
+func (h *testHost) Now() int64        { return h.now }
+func (h *testHost) WallMicros() int64 { return h.now*1000 + 7 }
+func (h *testHost) Micros() int64     { return h.now * 1000 }
 func (h *testHost) Addr(step.ConnID) string {
 	return "1.1.1.1:1"
 }

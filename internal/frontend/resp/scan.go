@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
@@ -36,12 +37,15 @@ type scan struct {
 	errText  string
 }
 
-// cursorBits is the width of a cursor. JavaScript clients store numbers as doubles, which are exact up to
-// 2^53.
+// cursorBits is the width of a cursor. Lua prints numbers with 14 digits, which hold 46 bits.
+//
+// Releases up to 0.3.0 return cursors of longCursorBits, which a client may present after an upgrade. Their
+// size identifies them, except in the first 1/131,072 of the keyspace.
 const (
-	cursorBits    = 53
-	cursorShift   = 64 - cursorBits
-	subCursorMask = 1<<cursorShift - 1 // the low bits of a position, which a cursor omits
+	cursorBits     = 36
+	longCursorBits = 53
+	cursorShift    = 64 - cursorBits
+	subCursorMask  = 1<<cursorShift - 1 // the low bits of a position, which a cursor omits
 )
 
 // scanPage is one partition's response.
@@ -154,7 +158,7 @@ func (c *scan) addEntries(entries []byte) {
 		c.found++
 		hit := c.skipTypes>>e.Head.Type.Visible()&1 == 0
 		if hit && c.match != nil {
-			if hit, ok = command.Match(c.match, e.Key); !ok {
+			if hit, ok = spec.Match(c.match, e.Key); !ok {
 				c.errText = command.ErrPatternTooSlow
 			}
 		}

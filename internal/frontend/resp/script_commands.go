@@ -5,8 +5,8 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/frontend/pubsub"
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
@@ -14,9 +14,9 @@ import (
 type scriptHandler struct {
 	host interface {
 		Clock
-		BrokerHost
 		ScriptHost
 	}
+	handlers *handlers // of the commands that scripts call
 	client   *clientState
 	stats    *statsRecorder
 	auth     *authenticator
@@ -28,7 +28,7 @@ const errScriptCacheFull = "ERR the script cache is full: scripts added by SCRIP
 
 // eval submits a script as one atomic statement.
 func (h *scriptHandler) eval(c *call) {
-	p, text := h.newStatement(c.spec, c.argv, c.client.DB, c.script)
+	p, text := h.newStatement(c.cmd, c.argv, c.client.DB, c.script)
 	if text != "" {
 		c.fail(text)
 		return
@@ -53,24 +53,14 @@ func (h *scriptHandler) renderEval(b []byte, res response) []byte {
 func (h *scriptHandler) applyEffects(c *script.Call) {
 	h.stats.countScriptCalls(&c.Counts)
 	for _, d := range c.Denied {
-		h.auth.logDenial(d.Reason, d.Object, c.User.Name, "lua")
+		h.auth.logDenial(d.Reason, d.Object, c.Rules.User.Name, "lua")
 	}
 	for _, d := range c.Executed {
 		h.monitor.feedScript(d.DB, d.Argv)
 	}
-	for _, argv := range c.Messages {
-		h.host.WithBroker(func(b *pubsub.Broker) { b.Publish(subscriptionKind(lookup(argv[0])), argv[1], argv[2]) })
+	for _, apply := range c.Effects {
+		apply()
 	}
-}
-
-// countReceivers returns the number of clients that a script's PUBLISH or SPUBLISH would reach.
-func (h *scriptHandler) countReceivers(shard bool, channel []byte) (n int) {
-	k := pubsub.Channel
-	if shard {
-		k = pubsub.Shard
-	}
-	h.host.WithBroker(func(b *pubsub.Broker) { n = b.NumReceivers(k, channel) })
-	return n
 }
 
 // newStatement builds the statement that runs a script. code is that script, or nil if it must be resolved.
@@ -86,8 +76,6 @@ func (h *scriptHandler) newStatement(c *commandSpec, argv [][]byte, db kv.DB, co
 		return p, "ERR Number of keys can't be greater than number of args"
 	case n < 0:
 		return p, "ERR Number of keys can't be negative"
-	case n > step.MaxKeys:
-		return p, step.ErrTooManyKeys
 	}
 	if code == nil {
 		if code, text = h.resolve(c, argv[1]); text != "" {
@@ -95,11 +83,14 @@ func (h *scriptHandler) newStatement(c *commandSpec, argv [][]byte, db kv.DB, co
 		}
 	}
 	keys, args := argv[3:3+n], argv[3+n:]
+	rules := h.client.rules()
+	if rules.OneSlot {
+		rules.ClaimSlots(c.Row, argv)
+	}
 	p.Script = &script.Call{
-		Script: code, Keys: toStrings(keys), Args: toStrings(args), DB: db, ReadOnly: strings.HasSuffix(c.name, "_ro"),
-		User: h.client.user, Seed: uint64(h.host.Micros()), Limits: h.client.limits.Script, OverMaxMemory: h.client.checks&CheckMaxMemory != 0,
-		Receivers: h.countReceivers, Monitored: h.client.checks&CheckMonitors != 0,
-		InCluster: h.client.cluster != nil, AnySlot: !h.client.checksSlots,
+		Script: code, Keys: toStrings(keys), Args: toStrings(args), DB: db, ReadOnly: c.Is(spec.ReadOnly),
+		Rules: rules, Seed: uint64(h.host.Micros()), Limits: h.client.limits.Script, InCluster: h.client.cluster != nil,
+		Host: newStepHost(h.handlers, h.client), Monitored: h.client.checks&CheckMonitors != 0,
 	}
 	for _, k := range keys {
 		p.Keys, p.DBs = append(p.Keys, k), append(p.DBs, db)
@@ -112,7 +103,7 @@ func (h *scriptHandler) resolve(c *commandSpec, word []byte) (code *script.Scrip
 	if c.function {
 		return findFunction(currentLibraries(h.host), word)
 	}
-	if strings.HasPrefix(c.name, "evalsha") {
+	if c.bySHA {
 		return h.findScript(word)
 	}
 	return h.compile(word)
@@ -232,9 +223,19 @@ func (h *scriptHandler) flush(c *call) {
 	c.ok()
 }
 
-// kill never finds a script to kill, because no other command runs while a script does.
-func (h *scriptHandler) kill(c *call) {
-	c.fail("NOTBUSY No scripts in execution right now.")
+// killScripts returns the command that stops the running scripts of a kind.
+func killScripts(kind command.ScriptKind) runFunc {
+	return stateless(func(c *call) { c.submit(step.OpKill, nil).N = int64(kind) })
+}
+
+func renderKill(_ *handlers, b []byte, res response) []byte {
+	switch {
+	case res.failed():
+		return res.appendFailure(b)
+	case res.N == 0:
+		return appendError(b, "NOTBUSY No scripts in execution right now.")
+	}
+	return appendSimple(b, "OK")
 }
 
 // isValidFlushMode reports whether args is empty, ASYNC or SYNC.

@@ -81,7 +81,7 @@ func TestScriptCallsAreCounted(t *testing.T) {
 			var calls, errors []string
 			for _, f := range r.host.counters.commandStats() {
 				if name := strings.TrimPrefix(f.Name, "cmdstat_"); name != "multi" && name != "exec" {
-					n := r.host.counters.commands[commands[name].index]
+					n := r.host.counters.commands[named(name).Index]
 					calls = append(calls, fmt.Sprint(name, " ", n.calls, " ", n.rejected, " ", n.failed))
 				}
 			}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
@@ -50,7 +51,7 @@ func (h *serverHandler) bgSave(c *call) {
 	switch {
 	case len(c.argv) > 2 || len(c.argv) == 2 && !command.EqualFold(c.argv[1], "schedule"):
 		c.fail(command.ErrSyntax)
-	case c.inExec:
+	case c.nested:
 		c.reply(appendSimple(c.buffer(), "Background saving scheduled"))
 	default:
 		c.reply(appendSimple(c.buffer(), "Background saving started"))
@@ -69,7 +70,7 @@ func (h *serverHandler) save(c *call) {
 func (h *serverHandler) shutdown(c *call) {
 	abort, saves := false, ""
 	for _, a := range c.argv[1:] {
-		word := strings.ToLower(string(command.CString(a)))
+		word := strings.ToLower(string(spec.CString(a)))
 		switch word {
 		case "now", "force":
 		case "save", "nosave":
@@ -108,13 +109,17 @@ func (h *serverHandler) wait(c *call) {
 			c.fail("ERR timeout is negative")
 		case !ok:
 			c.fail(command.ErrNotInteger)
-		case c.spec.name == "waitaof" && i == 0 && (n < 0 || n > 1):
+		case c.cmd.name == "waitaof" && i == 0 && (n < 0 || n > 1):
 			c.fail("ERR value is out of range, must be between 0 and 1")
-		case c.spec.name == "waitaof" && i == 1 && (n < 0 || n > math.MaxInt32):
+		case c.cmd.name == "waitaof" && i == 1 && (n < 0 || n > math.MaxInt32):
 			c.fail("ERR value is out of range, must be positive")
 		default:
 			continue
 		}
+		return
+	}
+	if c.store != nil { // no replica has the writes of a script that is still running
+		c.reply(h.appendWait(c.buffer(), c.cmd, false))
 		return
 	}
 	c.submit(step.OpConverged, nil).N = 1
@@ -130,8 +135,12 @@ func (h *serverHandler) renderWait(b []byte, res response) []byte {
 	if err != nil {
 		return appendError(b, "ERR "+err.Error())
 	}
-	others := command.BoolToInt(c.Owed == 0 && c.Dirty == 0 && c.Buffered == 0)
-	if res.slot.cmd.name == "waitaof" {
+	return h.appendWait(b, res.slot.cmd, c.Owed == 0 && c.Dirty == 0 && c.Buffered == 0)
+}
+
+func (h *serverHandler) appendWait(b []byte, cmd *commandSpec, replicated bool) []byte {
+	others := command.BoolToInt(replicated)
+	if cmd.name == "waitaof" {
 		durable := command.BoolToInt(h.syncsBeforeAck())
 		b = appendInt(appendArray(b, 2), durable)
 		others *= durable
@@ -150,8 +159,8 @@ func (h *serverHandler) syncsBeforeAck() bool {
 }
 
 func (h *serverHandler) time(c *call) {
-	ms := h.host.Now()
+	micros := c.wallMicros(h.host)
 	b := appendArray(c.buffer(), 2)
-	b = appendBulkString(b, strconv.FormatInt(ms/1000, 10))
-	c.reply(appendBulkString(b, strconv.FormatInt(ms%1000*1000, 10)))
+	b = appendBulkString(b, strconv.FormatInt(micros/1e6, 10))
+	c.reply(appendBulkString(b, strconv.FormatInt(micros%1e6, 10)))
 }

@@ -130,7 +130,13 @@ func (s *Session) HasPartialCommand() bool {
 // HeldBytes returns the memory used by commands that have no reply yet, and by replies that wait
 // behind an earlier one.
 func (s *Session) HeldBytes() int {
-	return s.input.heldBytes() + s.replies.requestBytes + s.replies.queuedBytes
+	return s.input.heldBytes() + s.replies.requestBytes + s.replies.queuedBytes + s.TransactionBytes()
+}
+
+// TransactionBytes returns the part of HeldBytes that an open transaction uses. It is 0 for a small one, which
+// a client may keep open for as long as it likes.
+func (s *Session) TransactionBytes() int {
+	return max(0, s.dispatcher.handlers.transaction.tx.memory-smallTransaction)
 }
 
 // SetWindow limits the estimated bytes of values in flight, to at most Limits.ValueWindow. A command
@@ -246,7 +252,7 @@ func (s *Session) execute(result parseResult, b []byte) bool {
 		s.argv = s.parser.arguments(b, s.argv[:0])
 		return s.dispatcher.dispatch(s.argv, s.parser.total)
 	case parseTooLarge:
-		s.dispatcher.call.fail(s.parser.limitErrorText(lookup(s.parser.exceeded.name)))
+		s.dispatcher.handlers.transaction.tx.reject(&s.dispatcher.call, s.parser.limitErrorText(lookup(s.parser.exceeded.name)))
 	case parseFailed:
 		s.dispatcher.call.fail(s.parser.protocolError)
 		s.client.quitting = true

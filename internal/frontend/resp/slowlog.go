@@ -69,7 +69,7 @@ func (h *slowLogHandler) get(c *call) {
 	list, n := h.host.SlowLog(), int64(10)
 	switch {
 	case len(c.argv) > 3:
-		c.fail(arityText(c.spec))
+		c.fail(arityText(c.cmd))
 		return
 	case len(c.argv) == 3:
 		var ok bool
@@ -99,6 +99,10 @@ func (h *slowLogHandler) length(c *call) {
 }
 
 func (h *slowLogHandler) reset(c *call) {
-	h.host.ResetSlowLog()
+	if c.store != nil {
+		c.effect = h.host.ResetSlowLog
+	} else {
+		h.host.ResetSlowLog()
+	}
 	c.ok()
 }

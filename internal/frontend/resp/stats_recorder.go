@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
 // statsRecorder accumulates a session's command statistics and its slowest command. It flushes them to
@@ -42,13 +43,19 @@ func (r *statsRecorder) countError(c *commandSpec, reply []byte) {
 	}
 }
 
+// countLookups counts the keyspace hits and misses of a response.
+func (r *statsRecorder) countLookups(res *step.Reply) {
+	r.counts.hits += int64(res.Hits)
+	r.counts.misses += int64(res.Misses)
+}
+
 // countScriptCalls counts the commands that a script called. They get no latency of their own; it counts
 // toward the script.
 func (r *statsRecorder) countScriptCalls(c *script.Stats) {
 	now := r.host.Micros()
-	for name, n := range c.Commands {
-		if row := commands[name]; row != nil {
-			t := r.counts.forCommand(row)
+	for row, n := range c.Commands {
+		if row != nil {
+			t := r.counts.forCommand(bindingOf(row))
 			t.calls, t.failed, t.rejected = t.calls+n.Calls, t.failed+n.Failed, t.rejected+n.Rejected
 			t.micros -= n.Calls * now
 		}

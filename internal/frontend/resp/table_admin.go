@@ -54,7 +54,7 @@ func adminCommands() []commandSpec {
 		{name: "bgsave", differs: "succeeds, but writes no dump; use [`dsctl backup`](backup.md).", run: serverFamily.run((*serverHandler).bgSave)},
 		{name: "bgrewriteaof", differs: "does nothing: the servers compact their logs by themselves.", run: fixedStatus("Background append only file rewriting started")},
 		{name: "shutdown", differs: "always fails; stop the router and server processes instead.", run: serverFamily.run((*serverHandler).shutdown)},
-		{name: "wait", differs: "ignores its arguments, and returns 1 if every key is fully replicated, otherwise 0. With three routers it first waits for acknowledged writes that are on their way to the servers. It never waits for a server that is down.", noMulti: true, run: wait, render: renderWait},
-		{name: "waitaof", differs: "works like WAIT; the first number is 1 if writes are on disk before they are acknowledged.", noMulti: true, run: wait, render: renderWait},
+		{name: "wait", inMulti: afterStep, differs: "ignores its arguments, and returns 1 if every key is fully replicated, otherwise 0. With three routers it first waits for acknowledged writes that are on their way to the servers. It never waits for a server that is down.", run: wait, render: renderWait},
+		{name: "waitaof", inMulti: afterStep, differs: "works like WAIT; the first number is 1 if writes are on disk before they are acknowledged.", run: wait, render: renderWait},
 	}
 }

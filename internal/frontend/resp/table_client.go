@@ -3,7 +3,7 @@ package resp
 // clientCommands returns the table rows of CLIENT and its subcommands.
 func clientCommands() []commandSpec {
 	return []commandSpec{
-		{name: "client"},
+		{name: "client", keepsCaching: true},
 		{name: "client|info", run: clientFamily.run((*clientHandler).info)},
 		{name: "client|setname", run: clientFamily.run((*clientHandler).setName)},
 		{name: "client|getname", run: clientFamily.run((*clientHandler).getName)},
@@ -13,7 +13,7 @@ func clientCommands() []commandSpec {
 		{name: "client|list", run: clientFamily.run((*clientHandler).list)},
 		{name: "client|pause", differs: "servers keep removing expired keys during a pause.", run: pauseFamily.run((*pauseHandler).pause)},
 		{name: "client|unpause", run: pauseFamily.run((*pauseHandler).unpause)},
-		{name: "client|unblock", differs: "not allowed in a transaction.", noMulti: true, run: clientFamily.run((*clientHandler).unblock)},
+		{name: "client|unblock", inMulti: afterStep, run: clientFamily.run((*clientHandler).unblock)},
 		{name: "client|reply", run: clientFamily.run((*clientHandler).setReplyMode)},
 		{name: "client|setinfo", run: clientFamily.run((*clientHandler).setInfo)},
 		{name: "client|capa", differs: "does nothing, because followers proxy their clients and never redirect them.", run: stateless(replyOK)},

@@ -9,8 +9,8 @@ func clusterCommands() []commandSpec {
 	rows := []commandSpec{
 		{name: "cluster"},
 		{name: "cluster|count-failure-reports", differs: "always 0.", run: run((*clusterHandler).countFailureReports)},
-		{name: "cluster|countkeysinslot", differs: scansAll, exclusive: true, noMulti: true, run: run((*clusterHandler).countKeysInSlot)},
-		{name: "cluster|getkeysinslot", differs: scansAll, exclusive: true, noMulti: true, run: run((*clusterHandler).getKeysInSlot)},
+		{name: "cluster|countkeysinslot", inMulti: inStep, differs: scansAll, exclusive: true, run: run((*clusterHandler).countKeysInSlot)},
+		{name: "cluster|getkeysinslot", inMulti: inStep, differs: scansAll, exclusive: true, run: run((*clusterHandler).getKeysInSlot)},
 		{name: "cluster|help", run: inCluster(stateless(subcommandHelp))},
 		{name: "cluster|info", run: run((*clusterHandler).info)},
 		{name: "cluster|keyslot", run: run((*clusterHandler).keySlot)},

@@ -3,10 +3,10 @@ package resp
 // keyspaceCommands returns the table rows of the commands that span a database.
 func keyspaceCommands() []commandSpec {
 	return []commandSpec{
-		{name: "randomkey", differs: "not uniform: a key that follows a large gap in hash order is picked more often.", exclusive: true, noMulti: true, run: keyspaceFamily.run((*keyspaceHandler).randomKey)},
-		{name: "scan", differs: "keys are returned in hash order, and a cursor never expires.", exclusive: true, noMulti: true, run: keyspaceFamily.run((*keyspaceHandler).scan)},
-		{name: "swapdb", differs: "not allowed in a script, and must be alone in a transaction; see [Swapping databases](redis.md#swapping-databases).", exclusive: true, run: keyspaceFamily.run((*keyspaceHandler).swapDB)},
-		{name: "migrate", differs: "moves one key at a time while other clients are served, and keeps a key that is written meanwhile; see [MIGRATE](redis.md#migrate).", exclusive: true, noMulti: true, secret: true, run: migrateFamily.run((*migrateHandler).migrate)},
-		{name: "keys", differs: "fails if the reply would exceed 32 MiB; use SCAN instead.", exclusive: true, noMulti: true, run: keyspaceFamily.run((*keyspaceHandler).keys)},
+		{name: "randomkey", inMulti: inStep, differs: "not uniform: a key that follows a large gap in hash order is picked more often.", exclusive: true, run: keyspaceFamily.run((*keyspaceHandler).randomKey)},
+		{name: "scan", inMulti: inStep, differs: "keys are returned in hash order, and a cursor never expires.", exclusive: true, run: keyspaceFamily.run((*keyspaceHandler).scan)},
+		{name: "swapdb", inMulti: swapsDBs, differs: "not allowed in a script, and must be alone in a transaction; see [Swapping databases](redis.md#swapping-databases).", exclusive: true, run: keyspaceFamily.run((*keyspaceHandler).swapDB)},
+		{name: "migrate", inMulti: afterStep, differs: "moves one key at a time while other clients are served, and keeps a key that is written meanwhile; see [MIGRATE](redis.md#migrate).", exclusive: true, secret: true, run: migrateFamily.run((*migrateHandler).migrate)},
+		{name: "keys", inMulti: inStep, differs: "fails if the reply would exceed 32 MiB; use SCAN instead.", exclusive: true, run: keyspaceFamily.run((*keyspaceHandler).keys)},
 	}
 }

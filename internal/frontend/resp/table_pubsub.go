@@ -3,12 +3,12 @@ package resp
 // pubsubCommands returns the table rows of the pub/sub commands and MONITOR.
 func pubsubCommands() []commandSpec {
 	return []commandSpec{
-		{name: "subscribe", exclusive: true, run: pubsubFamily.run((*pubsubHandler).subscribe)},
-		{name: "unsubscribe", exclusive: true, run: pubsubFamily.run((*pubsubHandler).unsubscribe)},
-		{name: "psubscribe", exclusive: true, run: pubsubFamily.run((*pubsubHandler).subscribe)},
-		{name: "punsubscribe", exclusive: true, run: pubsubFamily.run((*pubsubHandler).unsubscribe)},
-		{name: "ssubscribe", exclusive: true, run: pubsubFamily.run((*pubsubHandler).subscribe)},
-		{name: "sunsubscribe", exclusive: true, run: pubsubFamily.run((*pubsubHandler).unsubscribe)},
+		{name: "subscribe", forSubscribers: true, exclusive: true, run: pubsubFamily.run((*pubsubHandler).subscribe)},
+		{name: "unsubscribe", forSubscribers: true, exclusive: true, run: pubsubFamily.run((*pubsubHandler).unsubscribe)},
+		{name: "psubscribe", forSubscribers: true, exclusive: true, run: pubsubFamily.run((*pubsubHandler).subscribe)},
+		{name: "punsubscribe", forSubscribers: true, exclusive: true, run: pubsubFamily.run((*pubsubHandler).unsubscribe)},
+		{name: "ssubscribe", forSubscribers: true, exclusive: true, run: pubsubFamily.run((*pubsubHandler).subscribe)},
+		{name: "sunsubscribe", forSubscribers: true, exclusive: true, run: pubsubFamily.run((*pubsubHandler).unsubscribe)},
 		{name: "publish", exclusive: true, run: pubsubFamily.run((*pubsubHandler).publish)},
 		{name: "spublish", exclusive: true, run: pubsubFamily.run((*pubsubHandler).publish)},
 		{name: "pubsub"},

@@ -1,20 +1,22 @@
 package resp
 
+import "github.com/distributedstorage/ds/internal/command"
+
 // scriptCommands returns the table rows of the commands that run and store scripts and functions.
 func scriptCommands() []commandSpec {
 	eval, renderEval := scriptFamily.run((*scriptHandler).eval), scriptFamily.render((*scriptHandler).renderEval)
 	change := functionFamily.run((*functionHandler).change)
 	return []commandSpec{
 		{name: "eval", differs: scriptsDiffer, script: true, exclusive: true, run: eval, render: renderEval},
-		{name: "evalsha", differs: scriptsDiffer, script: true, exclusive: true, run: eval, render: renderEval},
+		{name: "evalsha", bySHA: true, differs: scriptsDiffer, script: true, exclusive: true, run: eval, render: renderEval},
 		{name: "eval_ro", differs: scriptsDiffer, script: true, exclusive: true, run: eval, render: renderEval},
-		{name: "evalsha_ro", differs: scriptsDiffer, script: true, exclusive: true, run: eval, render: renderEval},
+		{name: "evalsha_ro", bySHA: true, differs: scriptsDiffer, script: true, exclusive: true, run: eval, render: renderEval},
 		{name: "script"},
 		{name: "script|exists", run: scriptFamily.run((*scriptHandler).exists)},
 		{name: "script|flush", storesCode: true, run: scriptFamily.run((*scriptHandler).flush)},
 		{name: "script|help", run: stateless(subcommandHelp)},
-		{name: "script|kill", differs: "never finds a script to kill, because no other command runs while a script does.", run: scriptFamily.run((*scriptHandler).kill)},
-		{name: "script|load", storesCode: true, run: scriptFamily.run((*scriptHandler).load)},
+		{name: "script|kill", inMulti: afterStep, differs: killsDiffer, run: killScripts(command.Eval), render: renderKill},
+		{name: "script|load", inMulti: loadsScript, storesCode: true, run: scriptFamily.run((*scriptHandler).load)},
 		{name: "script|show", run: scriptFamily.run((*scriptHandler).show)},
 		{name: "fcall", differs: functionsDiffer, script: true, function: true, exclusive: true, run: eval, render: renderEval},
 		{name: "fcall_ro", differs: functionsDiffer, script: true, function: true, exclusive: true, run: eval, render: renderEval},
@@ -23,7 +25,7 @@ func scriptCommands() []commandSpec {
 		{name: "function|dump", run: functionFamily.run((*functionHandler).dump)},
 		{name: "function|flush", storesCode: true, run: change},
 		{name: "function|help", run: stateless(subcommandHelp)},
-		{name: "function|kill", differs: "never finds a function to kill, because no other command runs while a function does.", run: scriptFamily.run((*scriptHandler).kill)},
+		{name: "function|kill", inMulti: afterStep, differs: killsDiffer, run: killScripts(command.Function), render: renderKill},
 		{name: "function|list", run: functionFamily.run((*functionHandler).list)},
 		{name: "function|load", differs: functionsDiffer, storesCode: true, run: change},
 		{name: "function|restore", storesCode: true, run: change},
@@ -32,6 +34,7 @@ func scriptCommands() []commandSpec {
 }
 
 const (
+	killsDiffer     = "stops all long-running ones, even those that have written, and discards their changes."
 	scriptsDiffer   = "see [Scripts](redis.md#scripts)."
 	functionsDiffer = "see [Functions](redis.md#functions)."
 )

@@ -68,7 +68,7 @@ func (h *trackingHandler) configure(c *call) {
 			b.Track(c.client.id, pubsub.Tracker{Redirect: t.redirect, NoLoop: t.noLoop, Prefixes: t.prefixes})
 		})
 		h.setOptions(t)
-		if t.broadcast && !c.inExec {
+		if t.broadcast && !c.nested {
 			// A client that mirrors all keys relies on an invalidation for every change that its reads
 			// miss. Writes already in flight produce none, so reply only after they finish.
 			c.submit(step.OpSettled, nil)
@@ -215,27 +215,27 @@ func (h *trackingHandler) info(c *call) {
 func (h *trackingHandler) trackReads(c *call) {
 	t := &h.options
 	cached := !t.broadcast && t.override == t.optIn
-	if c.spec.name == "multi" || strings.HasPrefix(c.spec.name, "client") {
-		return // CLIENT CACHING applies to the command after this one
+	if c.cmd.keepsCaching {
+		return
 	}
 	t.override = false
 	if !cached {
 		return
 	}
 	keys := c.argv[:0:0]
-	if c.spec.script || c.spec.reads {
-		for i := range c.spec.KeyIndexes(c.argv) {
+	if c.cmd.script || c.cmd.reads {
+		for i := range c.cmd.KeyIndexes(c.argv) {
 			keys = append(keys, c.argv[i])
 		}
 	}
 	h.scriptKeys = nil
 	h.host.WithBroker(func(b *pubsub.Broker) {
 		for _, key := range keys {
-			if b.TrackKey(c.client.id, key) && c.spec.script {
+			if b.TrackKey(c.client.id, key) && c.cmd.script {
 				h.scriptKeys = append(h.scriptKeys, string(key))
 			}
 		}
-		for i := 0; c.spec.name == "exec" && i < len(h.tx.commands); i++ {
+		for i := 0; c.cmd.exec && i < len(h.tx.commands); i++ {
 			if it := &h.tx.commands[i]; (it.cmd.reads || it.cmd.script) && it.stmt != nil {
 				for _, key := range it.stmt.Keys {
 					b.TrackKey(c.client.id, key)

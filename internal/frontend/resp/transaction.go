@@ -2,22 +2,26 @@ package resp
 
 import (
 	"bytes"
+	"fmt"
+	"math"
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/command/acl"
 	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
 // transactionHandler implements MULTI, EXEC, DISCARD and UNWATCH, and queues the commands in between.
 type transactionHandler struct {
-	stats   *statsRecorder
-	auth    *authenticator
-	keys    *keyHandler
-	scripts *scriptHandler
-	runner  queuedRunner
+	handlers *handlers // of the queued commands
+	stats    *statsRecorder
+	auth     *authenticator
+	keys     *keyHandler
+	scripts  *scriptHandler
+	runner   queuedRunner
 
 	tx transaction
 }
@@ -25,7 +29,7 @@ type transactionHandler struct {
 // queuedRunner runs a queued command that the core does not execute, such as PING or SELECT.
 type queuedRunner interface {
 	// runQueued runs the command and appends its reply to b.
-	runQueued(b []byte, spec *commandSpec, argv [][]byte) []byte
+	runQueued(b []byte, cmd *commandSpec, argv [][]byte) []byte
 }
 
 const errExecAbort = "EXECABORT Transaction discarded because of previous errors."
@@ -39,8 +43,9 @@ type transaction struct {
 	writes   bool // some command may write; see queuedCommand.writes
 	db       kv.DB
 	commands []queuedCommand
-	keys     int
-	bytes    int
+	bytes    int  // of the commands' arguments
+	memory   int  // estimated bytes that the commands occupy
+	migrates bool // a MIGRATE is queued
 	// watching is set from the first WATCH, before MULTI, until UNWATCH or the end of the transaction.
 	watching bool
 }
@@ -49,22 +54,59 @@ type transaction struct {
 func (t *transaction) reset() { *t = transaction{} }
 
 // swaps reports whether the transaction is a SWAPDB, which the core runs only as a request of its own.
-func (t *transaction) swaps() bool { return len(t.commands) > 0 && t.commands[0].cmd.name == "swapdb" }
+func (t *transaction) swaps() bool {
+	return len(t.commands) > 0 && t.commands[0].cmd.inMulti == swapsDBs
+}
 
 // reject fails the command and, if a transaction is open, makes its EXEC abort.
 func (t *transaction) reject(c *call, text string) {
-	t.failed = true
+	t.failed, t.commands, t.memory = true, nil, 0
 	c.fail(text)
+}
+
+// validate returns the error for an admitted command that the open transaction does not allow, or "".
+func (t *transaction) validate(rules *command.Rules, cmd *commandSpec) string {
+	switch {
+	case cmd.Is(spec.NoMulti):
+		return "ERR Command not allowed inside a transaction"
+	case rules.OverMaxMemory && cmd.inMulti != immediate: // the queue itself needs memory
+		return fault.MaxMemory
+	case !cmd.exec:
+	case rules.OneSlot && slices.ContainsFunc(t.commands, func(it queuedCommand) bool { return !rules.ClaimSlots(it.cmd.Row, it.argv) }):
+		return errCrossSlot
+	case rules.OverMaxMemory && slices.ContainsFunc(t.commands, func(it queuedCommand) bool { return it.cmd.Is(spec.DenyOOM) }):
+		return fault.MaxMemory
+	}
+	return ""
 }
 
 // queuedCommand is one command of a transaction. If stmt is set, the core executes it as part of the atomic
 // step. Otherwise the session runs it after that step.
 type queuedCommand struct {
-	stmt   *step.Statement
-	cmd    *commandSpec
-	argv   [][]byte
-	db     kv.DB  // the database that was selected when the command was queued
-	denial string // the error reply, if the user has lost permission since it was queued
+	stmt  *step.Statement
+	cmd   *commandSpec
+	argv  [][]byte
+	db    kv.DB  // the database that was selected when the command was queued
+	reply []byte // set if the user has lost permission since it was queued, or by followUps
+}
+
+// followsStep reports whether followUps has yet to run the command.
+func (it *queuedCommand) followsStep() bool { return it.cmd.inMulti == afterStep && it.reply == nil }
+
+// The bytes that a queued command occupies beyond its arguments: for itself with its statement, for each
+// argument, and for each key. A script also has a copy of its arguments.
+const queuedCommandBytes, queuedArgumentBytes, queuedKeyBytes, queuedScriptBytes = 256, 24, 104, 384
+
+// memory returns the estimated bytes of a command whose arguments have size bytes.
+func (it *queuedCommand) memory(size int) int {
+	n := queuedArgumentBytes*len(it.argv) + size
+	if it.stmt != nil {
+		if it.stmt.Script != nil {
+			n += n + queuedScriptBytes
+		}
+		n += queuedKeyBytes * len(it.stmt.Keys)
+	}
+	return n + queuedCommandBytes
 }
 
 // writes reports whether the command may change a key or publish a message.
@@ -74,7 +116,7 @@ func (it *queuedCommand) writes() bool {
 			return call.Writes()
 		}
 	}
-	return it.cmd.write || it.cmd.script
+	return it.cmd.Writes() || it.cmd.script
 }
 
 func (h *transactionHandler) multi(c *call) {
@@ -88,48 +130,62 @@ func (h *transactionHandler) multi(c *call) {
 
 // queue adds a command to the open transaction.
 func (h *transactionHandler) queue(c *call) {
-	m, spec := &h.tx, c.spec
-	argv, size := cloneArgv(c.argv) // the input buffer is reused
-	it := queuedCommand{cmd: spec, argv: argv, db: m.db}
-	m.bytes += size
-	switch {
-	case hasWord(spec.Flags, "no_multi"):
-		m.reject(c, "ERR Command not allowed inside a transaction")
-		return
-	case spec.name == "watch":
+	if c.cmd.keyCommand == command.Watch {
 		c.fail("ERR WATCH inside MULTI is not allowed")
 		return
-	case m.swaps() || spec.name == "swapdb" && (m.watching || len(m.commands) > 0):
-		m.reject(c, "ERR swapdb must be the only command of its transaction, without WATCH")
-		return
-	case spec.name == "flushdb" || spec.name == "flushall":
-		if it.stmt = (&step.Statement{DB: m.db}); spec.name == "flushall" {
-			it.stmt.DB = step.AllDatabases
-		}
-	case spec.noMulti:
-		m.reject(c, "ERR "+spec.name+" is not allowed inside a transaction")
-		return
-	case spec.name == "script|load":
-		h.scripts.compile(argv[2]) // a later EVALSHA is resolved when it is queued
-	case spec.script:
-		it.stmt = h.scripts.newQueuedStatement(spec, argv, m.db, nil)
-		from, to := spec.CountedKeys(argv) // even if a function does not exist yet
-		m.keys += to - from
-	case spec.keyCommand != nil:
-		if p, text := h.keys.newStatement(spec, argv, m.db, c.client.limits.Databases); text == "" {
-			it.stmt = &p
-			m.keys += len(p.Keys)
-		}
-	case spec.name == "select":
-		m.db = selectedDB(c, argv, m.db)
 	}
-	if m.keys > step.MaxKeys || m.bytes > c.client.limits.MaxCommand {
-		m.reject(c, "ERR the transaction is too large: it is limited to 65536 keys and to the maximum size of one command")
-		return
+	if !h.tx.failed { // a transaction that will abort keeps nothing
+		if text := h.add(c); text != "" {
+			h.tx.reject(c, text)
+			return
+		}
 	}
-	m.writes = m.writes || it.writes()
-	m.commands = append(slices.Grow(m.commands, max(0, usualCommands-len(m.commands))), it)
 	c.reply(append(c.buffer(), "+QUEUED\r\n"...))
+}
+
+// add stores a command, and returns an error reply or "".
+func (h *transactionHandler) add(c *call) string {
+	m := &h.tx
+	argv, size := cloneArgv(c.argv) // the input buffer is reused
+	it := queuedCommand{cmd: c.cmd, argv: argv}
+	m.db = h.bind(c.client, &it, m.db)
+	m.memory += it.memory(size)
+	switch limit := c.client.limits.MaxTransaction; {
+	case m.swaps() || c.cmd.inMulti == swapsDBs && (m.watching || len(m.commands) > 0):
+		return "ERR swapdb must be the only command of its transaction, without WATCH"
+	case m.migrates && it.stmt != nil: // it would run before the MIGRATE
+		return "ERR migrate must follow all other commands on keys in its transaction"
+	case m.memory > limit:
+		return fmt.Sprintf("ERR the transaction needs more memory than the limit of %d bytes (--transaction-budget)", limit)
+	}
+	m.writes, m.migrates = m.writes || it.writes(), m.migrates || c.cmd.inMulti == afterStep && c.cmd.HasKeys()
+	m.commands = append(slices.Grow(m.commands, max(0, usualCommands-len(m.commands))), it)
+	return ""
+}
+
+// bind prepares a command to run in db, and returns the database of the next one. A command with invalid
+// arguments gets no statement, so its handler runs later and reports the error.
+func (h *transactionHandler) bind(client *clientState, it *queuedCommand, db kv.DB) (next kv.DB) {
+	cmd, argv := it.cmd, it.argv
+	switch it.db = db; {
+	case cmd.keyCommand != nil:
+		if p, text := h.keys.newStatement(cmd, argv, db, client.limits.Databases); text == "" {
+			it.stmt = &p
+		}
+	case cmd.script:
+		it.stmt = h.scripts.newQueuedStatement(cmd, argv, db, nil)
+	case cmd.inMulti == inStep:
+		it.stmt = &step.Statement{Script: &builtinScript{newStepHost(h.handlers, client), db, cmd.Row, argv}}
+	case cmd.inMulti == flushesDB, cmd.inMulti == flushesAll:
+		if flushed, ok := parseFlush(cmd, argv, db); ok {
+			it.stmt = &step.Statement{DB: flushed}
+		}
+	case cmd.inMulti == loadsScript:
+		h.scripts.compile(argv[2])
+	case cmd.inMulti == selectsDB:
+		db, _ = client.parseSelect(argv, db)
+	}
+	return db
 }
 
 // usualCommands is the number of commands for which a transaction allocates at once.
@@ -146,14 +202,6 @@ func cloneArgv(argv [][]byte) (clone [][]byte, size int) {
 	return clone, size
 }
 
-// selectedDB returns the database that the SELECT in argv selects, or current if its argument is invalid.
-func selectedDB(c *call, argv [][]byte, current kv.DB) kv.DB {
-	if n, ok := command.ParseInt(argv[1]); ok && n >= 0 && n < int64(c.client.limits.Databases) {
-		return kv.DB(n)
-	}
-	return current
-}
-
 func (h *transactionHandler) exec(c *call) {
 	m := &h.tx
 	switch {
@@ -165,62 +213,54 @@ func (h *transactionHandler) exec(c *call) {
 		c.fail(errExecAbort)
 		return
 	}
-	for i := range m.commands {
-		h.reauthorize(c, &m.commands[i])
-	}
-	h.scripts.resolveQueuedCalls(m.commands)
-	parts := make([]step.Statement, 0, len(m.commands))
-	db := c.client.DB
-	for i := range m.commands {
-		switch it := &m.commands[i]; {
-		case it.denial != "":
-		case it.cmd.name == "select":
-			db = selectedDB(c, it.argv, db)
-		case it.stmt != nil:
-			if it.db != db { // an earlier SELECT was denied
-				h.rebind(c, it, db)
-			}
-			parts = append(parts, *it.stmt)
-		}
-	}
-	c.size += m.bytes
+	parts := h.statements(c.client)
+	c.size += min(m.memory, math.MaxInt32-c.size)
 	c.reserveAtomic(nil, m.commands)
 	in := c.requests.add(0, step.OpExec, nil)
 	in.Statements, in.Watched = parts, m.watching
-	if m.swaps() && m.commands[0].denial == "" {
+	if m.swaps() && m.commands[0].reply == nil {
 		if a, b, text := parseSwap(m.commands[0].argv, c.client.limits.Databases); text == "" {
 			in.Op, in.DB, in.N = step.OpSwap, a, b
 		}
 	}
+	if slices.ContainsFunc(m.commands, func(it queuedCommand) bool { return it.followsStep() }) {
+		c.requests.multiRound = newFollowUps(h.handlers, c)
+	}
 	m.reset()
 }
 
-// rebind makes the statement of a queued command run in db.
-func (h *transactionHandler) rebind(c *call, it *queuedCommand, db kv.DB) {
-	if call, ok := it.stmt.Script.(*script.Call); ok {
-		call.DB, it.stmt.DBs = db, slices.Repeat([]kv.DB{db}, len(it.stmt.Keys))
-	} else if it.cmd.keyCommand != nil {
-		// The arguments were valid when the command was queued, and that does not depend on the database.
-		*it.stmt, _ = h.keys.newStatement(it.cmd, it.argv, db, c.client.limits.Databases)
-	} else if it.cmd.name == "flushdb" {
-		it.stmt.DB = db
+// statements returns the atomic step, without the commands for which the user has lost permission.
+func (h *transactionHandler) statements(client *clientState) []step.Statement {
+	queued, db := h.tx.commands, client.DB
+	for i := range queued {
+		it := &queued[i]
+		// The database differs if an earlier SELECT was denied.
+		if h.reauthorize(client, it); it.reply == nil && (it.db != db || it.cmd.inMulti == selectsDB) {
+			db = h.bind(client, it, db)
+		}
 	}
+	h.scripts.resolveQueuedCalls(queued)
+	list := make([]step.Statement, 0, len(queued))
+	for i := range queued {
+		if it := &queued[i]; it.reply == nil && it.stmt != nil {
+			list = append(list, *it.stmt)
+		}
+	}
+	return list
 }
 
-// reauthorize sets the denial of a queued command that the user may no longer run.
-func (h *transactionHandler) reauthorize(c *call, it *queuedCommand) {
-	reason := acl.Allowed
-	if c.client.user != nil {
-		reason = h.auth.authorize(it.cmd, it.argv)
-	}
-	if reason != acl.Allowed {
-		it.denial = "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. " +
-			"This command is no longer allowed for the following reason: " + execDenialTexts[reason]
-	} else if it.stmt != nil {
+// reauthorize applies the user's current permissions to a queued command.
+func (h *transactionHandler) reauthorize(client *clientState, it *queuedCommand) {
+	switch r := h.auth.admit(&command.Rules{User: client.user}, it.cmd, it.argv); {
+	case r.Reason == command.NoPermission:
+		it.reply = appendError(nil, "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. "+
+			"This command is no longer allowed for the following reason: "+execDenialTexts[r.Denied])
+	case r.Reason != command.Admitted:
+		it.reply = appendError(nil, r.Text)
+	case it.stmt != nil:
 		if call, ok := it.stmt.Script.(*script.Call); ok {
-			call.User = c.client.user
+			call.Rules.User = client.user
 		}
-		it.denial = c.client.user.CheckPatterns(it.cmd.name, &it.cmd.Metadata, it.argv)
 	}
 }
 
@@ -256,8 +296,8 @@ func (h *transactionHandler) renderExec(b []byte, res response) []byte {
 	for i := range items {
 		from := len(b)
 		switch {
-		case items[i].denial != "":
-			b = appendError(b, items[i].denial)
+		case items[i].reply != nil:
+			b = append(b, items[i].reply...)
 		case res.Code == command.OK: // of step.OpSwap
 			b = appendSimple(b, "OK")
 		case items[i].stmt != nil:

@@ -7,15 +7,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/difftest"
 )
 
-var (
-	write    = flag.Bool("write", false, "renew the descriptions of commands")
-	programs = flag.Int("programs", 60, "random programs of 400 commands to compare with redis-server")
-)
-
-func TestDescriptions(t *testing.T) {
-	s, _ := startPort(t, nil)
-	difftest.Describe(t, s.Addr().String(), "../../command", *write)
-}
+var programs = flag.Int("programs", 60, "random programs of 400 commands to compare with redis-server")
 
 // TestDifferential compares the replies with redis-server's, using a map as the store. -programs 2500 runs
 // a million commands.

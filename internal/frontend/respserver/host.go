@@ -28,6 +28,9 @@ func (h *host) TransferLeadership(router int) string { return h.cfg.TransferLead
 // Now implements resp.Host.
 func (h *host) Now() int64 { return h.cfg.Wall().UnixMilli() }
 
+// WallMicros implements resp.Host.
+func (h *host) WallMicros() int64 { return h.cfg.Wall().UnixMicro() }
+
 // Micros implements resp.Host.
 func (h *host) Micros() int64 { return time.Since(monoOrigin).Microseconds() }
 

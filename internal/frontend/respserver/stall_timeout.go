@@ -25,6 +25,8 @@ type stall struct {
 	reason   string
 	requests int64 // bytes; 0 up to exemptBytes
 	replies  int   // bytes; 0 up to exemptBytes
+	// inTransaction means that the client only holds a large open transaction, which matters only under pressure.
+	inTransaction bool
 }
 
 // closeStalled disconnects the clients that have been stalled for too long. now is in milliseconds since
@@ -41,7 +43,7 @@ func (s *Server) closeStalled(now int64) {
 		}
 		st := c.measureStall(now)
 		switch {
-		case st.millis >= s.cfg.StallTimeout.Milliseconds():
+		case st.millis >= s.cfg.StallTimeout.Milliseconds() && !st.inTransaction:
 			c.close(st.reason)
 		case st.millis < s.cfg.StallTimeoutUnderPressure.Milliseconds():
 		case requests && st.requests > 0, replies && st.replies > 0:
@@ -55,12 +57,13 @@ func (c *Conn) measureStall(now int64) (st stall) {
 	c.mu.Lock()
 	c.updateChargeLocked()
 	unread, unsent := c.out.Pending(), c.mu.session.HasPartialCommand() && !c.throttled.Load()
+	st.inTransaction = unread == 0 && !unsent && c.mu.session.TransactionBytes() > 0 && !c.throttled.Load()
 	st.requests = c.mu.requestCharge
 	if st.replies = c.unreadRepliesLocked(); st.replies <= exemptBytes {
 		st.replies = 0
 	}
 	c.mu.Unlock()
-	if unread == 0 && !unsent {
+	if unread == 0 && !unsent && !st.inTransaction {
 		c.progress = progress{since: now}
 		return st
 	}

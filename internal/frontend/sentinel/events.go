@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 // Redis Sentinel has about 40 channels, with names of up to 34 bytes.
@@ -92,7 +93,7 @@ func (c *client) publish(channel, message string) {
 		c.sendLocked(pushReply{"message", channel, message})
 	}
 	for _, pattern := range c.mu.patterns {
-		if match, _ := command.Match([]byte(pattern), []byte(channel)); match {
+		if match, _ := spec.Match([]byte(pattern), []byte(channel)); match {
 			c.sendLocked(pushReply{"pmessage", pattern, channel, message})
 		}
 	}

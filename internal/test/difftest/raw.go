@@ -4,9 +4,13 @@ import (
 	"bytes"
 	"io"
 	"net"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 // raw holds inputs that no client library sends. Each is sent on a new connection.
@@ -92,6 +96,11 @@ func RunCommandInfo(t *testing.T, addr string) {
 			if unknown := len(want.list) == 0 || want.list[0].kind == '_'; unknown {
 				continue // it is newer than this Redis
 			}
+			if about == "INFO" && (name == "wait" || spec.Named(name).Is(spec.Blocking)) { // Redis 7.2 allows them in scripts
+				flags := &want.list[0].list[2]
+				flags.list = slices.DeleteFunc(flags.list, func(r reply) bool { return r.text == "noscript" })
+				flags.text = strconv.Itoa(len(flags.list))
+			}
 			if got, want := formatMetadata(got), formatMetadata(want); got != want {
 				t.Errorf("COMMAND %s %s\nstore %s\nredis %s", about, name, got, want)
 			}
@@ -122,4 +131,27 @@ func formatMetadata(r reply) string {
 		text += " " + formatMetadata(item)
 	}
 	return text
+}
+
+// names returns the store's commands and subcommands, sorted.
+func names(t *testing.T, p *peer) (list []string) {
+	r, err := p.call("COMMAND", "LIST", "FILTERBY", "PATTERN", "*")
+	if err != nil || len(r.list) == 0 {
+		t.Fatalf("COMMAND LIST: %v %v", r, err)
+	}
+	for _, n := range r.list {
+		list = append(list, n.text)
+	}
+	slices.Sort(list)
+	return list
+}
+
+// field returns the value of a map field, or an empty reply.
+func (r reply) field(name string) reply {
+	for i := 0; i+1 < len(r.list); i += 2 {
+		if r.list[i].text == name {
+			return r.list[i+1]
+		}
+	}
+	return reply{}
 }

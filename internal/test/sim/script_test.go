@@ -6,6 +6,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command/script"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/frontend/resp"
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
@@ -17,7 +18,7 @@ func (s *harness) script(source string, keys []string) step.Statement {
 	if text != "" {
 		s.t.Fatal(text)
 	}
-	p := step.Statement{Script: &script.Call{Script: code, Keys: keys, Limits: script.Limits{Steps: scriptSteps}}, DBs: make([]kv.DB, len(keys))}
+	p := step.Statement{Script: &script.Call{Script: code, Host: resp.NewScriptHost(Databases), Keys: keys, Limits: script.Limits{Steps: scriptSteps}}, DBs: make([]kv.DB, len(keys))}
 	for _, k := range keys {
 		p.Keys = append(p.Keys, []byte(k))
 	}

@@ -78,7 +78,7 @@ func (c *Core) Execute(in *step.Input) (r step.Reply, body []byte) {
 	case step.OpSwap:
 		c.swap(in.DB, kv.DB(in.N))
 		r.Code = command.OK
-	case step.OpUnblock:
+	case step.OpUnblock, step.OpKill:
 		r.Code = command.Int
 	case step.OpSettled:
 		r.Code = command.OK
@@ -256,37 +256,6 @@ type keyFinder struct {
 func (f keyFinder) Find(key []byte) *command.Record {
 	return f.c.loadRecord(dbPartition{f.dbs[0], kv.HashKey(f.dbs[0], key).Partition()}, key)
 }
-
-// scriptStore is the core as a script sees it. It implements command.Store.
-type scriptStore struct {
-	command.Store
-	c    *Core
-	conn step.ConnID
-}
-
-const databases = 16
-
-func (s scriptStore) Do(do *command.Command, argv [][]byte, db kv.DB) (reply command.Reply, size int) {
-	var a command.Args
-	text := do.ParseArgs(argv, &a, databases)
-	if text == "" {
-		var p step.Statement
-		if p, text = step.NewStatement(do, argv, &a, db); text == "" {
-			return s.c.runStatement(s.conn, &p), 0
-		}
-	}
-	return command.Reply{Kind: command.Error, Text: text}, 0
-}
-
-func (s scriptStore) Empty(db kv.DB) { s.c.runStatement(s.conn, &step.Statement{DB: db}) }
-
-func (s scriptStore) Databases() int { return databases }
-
-func (s scriptStore) Micros() int64 { return s.c.Now() * 1000 }
-
-func (s scriptStore) Work(int) {}
-
-func (s scriptStore) Hold(int64) bool { return true }
 
 func (c *Core) listKeys(pl dbPartition, in *step.Input, r *step.Reply) {
 	c.Lists++

@@ -9,6 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/script"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/frontend/resp"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
@@ -32,7 +33,7 @@ func buildInput(c *oracle.CollectionCall, form requestForm, first kv.DB) step.In
 	in := step.Input{Kind: step.InRequest, Op: step.OpMultiKey, DB: first + kv.DB(s.DB)}
 	switch {
 	case form == asScript:
-		call := &script.Call{Script: runAll, DB: in.DB, Limits: script.DefaultLimits}
+		call := &script.Call{Script: runAll, Host: resp.NewScriptHost(collectionDatabases), DB: in.DB, Limits: script.DefaultLimits}
 		for i := range c.Statements {
 			argv := realArguments(&c.Statements[i], first)
 			call.Args = append(append(call.Args, strconv.Itoa(len(argv))), argv...)

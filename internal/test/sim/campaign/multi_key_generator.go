@@ -9,7 +9,9 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/frontend/resp"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/test/sim"
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
@@ -97,7 +99,7 @@ end
 return answers`))
 
 func (d *commandGenerator) drawScript() (p step.Statement, text string) {
-	call := &script.Call{Script: runAll, DB: d.drawDB(), Limits: script.DefaultLimits}
+	call := &script.Call{Script: runAll, Host: resp.NewScriptHost(sim.Databases), DB: d.drawDB(), Limits: script.DefaultLimits}
 	for range 1 + d.rng.IntN(3) {
 		_, argv := d.drawCommand()
 		if d.rng.IntN(20) == 0 {
@@ -142,7 +144,7 @@ func (d *commandGenerator) drawCommand() (*command.Command, [][]byte) {
 }
 
 // drawArguments appends random arguments that match the syntax in list to argv.
-func (d *commandGenerator) drawArguments(list []command.Arg, argv [][]byte) [][]byte {
+func (d *commandGenerator) drawArguments(list []spec.Arg, argv [][]byte) [][]byte {
 	for i := range list {
 		a := &list[i]
 		if a.Has("optional") && d.rng.IntN(2) == 0 {
@@ -177,7 +179,7 @@ func (d *commandGenerator) drawKey() []byte { return multiKeyName(d.rng.IntN(mul
 
 // drawArgument generates one argument. Expiries are in the past or far apart, so that the result does not
 // depend on when a command runs.
-func (d *commandGenerator) drawArgument(a *command.Arg) string {
+func (d *commandGenerator) drawArgument(a *spec.Arg) string {
 	choose := func(from ...string) string { return pick(d.rng, from...) }
 	switch name := a.Name; {
 	case strings.HasSuffix(name, "db"):

@@ -1,4 +1,4 @@
-package command
+package spec
 
 import (
 	"slices"
@@ -36,7 +36,7 @@ func MissingReason(name string) string {
 func MissingError(argv [][]byte) string {
 	name := ""
 	for _, word := range argv[:min(len(argv), 2)] {
-		name += strings.ToLower(Clip(word, maxQuotedArg))
+		name += strings.ToLower(Clip(word, MaxQuotedArg))
 		if reason := MissingReason(name); reason != "" {
 			return "ERR " + strings.ToUpper(strings.ReplaceAll(name, "|", " ")) + " is not supported: " + reason
 		}

@@ -1,11 +1,11 @@
-package command
+package spec
 
-// maxGlobSteps limits the comparisons spent on one key. Without it, a pattern of many kilobytes could stall
+// MaxGlobSteps limits the comparisons spent on one key. Without it, a pattern of many kilobytes could stall
 // all other clients.
-const maxGlobSteps = 1 << 20
+const MaxGlobSteps = 1 << 20
 
 // Match reports whether text matches a Redis glob pattern: * ? [a-z] [^a-z] \x. ok is false if matching
-// exceeded maxGlobSteps.
+// exceeded MaxGlobSteps.
 //
 // After a mismatch, Match backtracks only to the last star. This suffices, because the last star can absorb
 // any extra text that an earlier one could. The cost is therefore at most len(pattern) * len(text).
@@ -18,7 +18,7 @@ func Match(pattern, text []byte) (match, ok bool) {
 	p, t, steps := 0, 0, 0
 	star, mark := -1, 0
 	for t < len(text) {
-		if steps++; steps > maxGlobSteps {
+		if steps++; steps > MaxGlobSteps {
 			return false, false
 		}
 		if p < len(pattern) && pattern[p] == '*' {

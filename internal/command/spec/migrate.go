@@ -1,4 +1,4 @@
-package command
+package spec
 
 // Migration holds the arguments of MIGRATE, which package resp runs as several requests.
 type Migration struct {

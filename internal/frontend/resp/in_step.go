@@ -1,0 +1,130 @@
+package resp
+
+import (
+	"bytes"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/command/spec"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// stepHost runs commands without keys inside the atomic step of a script or transaction, and serves their
+// requests from the step's command.Store. It implements script.Host.
+//
+// It runs under the core's lock, on any goroutine. So the handler of a command that scripts may call uses only
+// its call, and methods of the Host that never wait for the core.
+type stepHost struct {
+	handlers    *handlers
+	limits      *Limits
+	cluster     *Cluster
+	checksSlots bool
+	nested      *nestedCall // nil until the first command
+}
+
+func newStepHost(h *handlers, client *clientState) *stepHost {
+	return &stepHost{handlers: h, limits: client.limits, cluster: client.cluster, checksSlots: client.checksSlots}
+}
+
+// NewScriptHost returns the host for one script that runs without a session, as in the simulator. The script
+// must call only commands that need no Host, such as SELECT, TIME, the flushes and the listings.
+func NewScriptHost(databases int) script.Host {
+	limits := DefaultLimits()
+	limits.Databases = databases
+	return &stepHost{handlers: new(handlers), limits: &limits}
+}
+
+// Run implements script.Host.
+func (h *stepHost) Run(store command.Store, db kv.DB, row *spec.Row, argv [][]byte) (reply command.Reply, selected kv.DB, effect func()) {
+	if h.nested == nil {
+		h.nested = &nestedCall{handlers: h.handlers, client: clientState{limits: h.limits, cluster: h.cluster, checksSlots: h.checksSlots}}
+	}
+	n := h.nested
+	n.client.DB, n.client.Resp3 = db, true // RESP3 keeps the types of the reply
+	for n.start(commands[row.Index], argv, 0, store); n.pending(); {
+		requests := n.takeRequests()
+		for i := range requests {
+			r, body := serveFromStore(store, &requests[i])
+			n.complete(&r, body)
+			store.Work(1 + len(body)/listedBytesPerOperation)
+		}
+	}
+	reply, _ = decodeReply(n.call.nestedReply)
+	return reply, n.client.DB, n.call.effect
+}
+
+// listedBytesPerOperation converts the size of a listing to the operations of a script that take as long.
+const listedBytesPerOperation = 16
+
+// serveFromStore returns the response that the core would send, but with the changes of the step so far.
+func serveFromStore(store command.Store, in *step.Input) (r step.Reply, body []byte) {
+	switch r.Tag = in.Tag; in.Op {
+	case step.OpList:
+		entries, next := store.List(in.DB, in.Hash, int(in.N))
+		r.Code, r.N, body = step.ReplyList, int64(next), entries
+	case step.OpCount:
+		r.Code, r.N, body = step.ReplyCount, store.Count(in.DB), noPartitions
+	case step.OpKeyspace:
+		r.Code, body = step.ReplyKeyspace, store.Keyspace()
+	case step.OpFlush:
+		for db := range kv.DB(store.Databases()) {
+			if in.DB == db || in.DB == step.AllDatabases {
+				store.Empty(db)
+			}
+		}
+	default:
+		panic("resp: the row of a command lacks the flag noscript")
+	}
+	return r, body
+}
+
+// builtinScript is a command without keys in the atomic step of a transaction. It implements command.Script.
+type builtinScript struct {
+	host *stepHost
+	db   kv.DB
+	row  *spec.Row
+	argv [][]byte
+}
+
+func (s *builtinScript) Run(store command.Store) (reply command.Reply, abort string) {
+	reply, _, _ = s.host.Run(store, s.db, s.row, s.argv)
+	s.host.nested = nil // a long transaction must not keep the buffers of each command
+	return reply, ""
+}
+
+func (s *builtinScript) Cost() int64 { return 0 }
+
+func (s *builtinScript) DeclaresKeys() bool { return false }
+
+func (s *builtinScript) Kind() command.ScriptKind { return command.Builtin }
+
+// replyKinds maps the type bytes of RESP3 that handlers use.
+var replyKinds = [...]command.Kind{
+	'+': command.Status, '-': command.Error, ',': command.Double, ':': command.Int, '_': command.Nil,
+	'$': command.Bulk, '=': command.Verbatim, '*': command.Array, '%': command.Map, '~': command.Members,
+}
+
+// decodeReply is the inverse of appendReply for RESP3. b must start with a handler's complete reply.
+func decodeReply(b []byte) (r command.Reply, rest []byte) {
+	line, rest, _ := bytes.Cut(b[1:], []byte("\r\n"))
+	n, _ := spec.ParseInt(line)
+	switch r.Kind = replyKinds[b[0]]; r.Kind {
+	case command.Int:
+		r.N = n
+	case command.Bulk, command.Verbatim:
+		r.Bytes, rest = rest[:n], rest[n+2:]
+	case command.Array, command.Map, command.Members:
+		if r.N = n; r.Kind == command.Map {
+			n *= 2
+		}
+		for range n {
+			var element command.Reply
+			element, rest = decodeReply(rest)
+			r.Bytes = element.Append(r.Bytes)
+		}
+	default:
+		r.Text = string(line)
+	}
+	return r, rest
+}

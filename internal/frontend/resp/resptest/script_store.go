@@ -1,0 +1,64 @@
+package resptest
+
+import (
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
+
+// scriptStore is the core as a script sees it. It implements command.Store.
+type scriptStore struct {
+	c    *Core
+	conn step.ConnID
+}
+
+const databases = 16
+
+func (s scriptStore) Do(do *command.Command, argv [][]byte, db kv.DB) (reply command.Reply, size int) {
+	var a command.Args
+	text := do.ParseArgs(argv, &a, databases)
+	if text == "" {
+		var p step.Statement
+		if p, text = step.NewStatement(do, argv, &a, db); text == "" {
+			return s.c.runStatement(s.conn, &p), 0
+		}
+	}
+	return command.Reply{Kind: command.Error, Text: text}, 0
+}
+
+func (s scriptStore) Empty(db kv.DB) { s.c.runStatement(s.conn, &step.Statement{DB: db}) }
+
+func (s scriptStore) Databases() int { return databases }
+
+func (s scriptStore) Micros() int64 { return s.c.Now() * 1000 }
+
+func (s scriptStore) Work(int) {}
+
+func (s scriptStore) Hold(int64) bool { return true }
+
+func (s scriptStore) List(db kv.DB, from kv.Hash, n int) (entries []byte, next kv.Hash) {
+	r, entries := s.request(step.Input{Op: step.OpList, DB: db, Partition: from.Partition(), Hash: from, Args: command.Args{N: int64(n)}})
+	return entries, kv.Hash(r.N)
+}
+
+func (s scriptStore) Count(db kv.DB) (n int64) {
+	var k wire.Keyspace
+	for rest, ok := wire.NextKeyspace(s.Keyspace(), &k); ok; rest, ok = wire.NextKeyspace(rest, &k) {
+		if k.DB == db {
+			n = int64(k.Keys)
+		}
+	}
+	return n
+}
+
+func (s scriptStore) Keyspace() []byte {
+	_, body := s.request(step.Input{Op: step.OpKeyspace})
+	return body
+}
+
+// request executes a request in the middle of the script's own.
+func (s scriptStore) request(in step.Input) (step.Reply, []byte) {
+	defer func() { s.c.body = nil }()
+	return s.c.Execute(&in)
+}

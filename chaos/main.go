@@ -1,6 +1,3 @@
-// Command chaos runs fault-injection scenarios against a store in containers.
-//
-// It starts its own store, injects faults under load, heals them, and checks the store's guarantees.
 package main
 
 import (

@@ -2,4 +2,10 @@
 //
 // Each test creates and removes its own router, servers, network and volumes. The tests need Docker and
 // fresh images, so they are skipped unless TEST_E2E=1, which "make test-e2e" sets.
+//
+// The suite also runs the manual's Compose commands. After "make images", these commands test a stream and
+// a queue of 2 GB in containers of 512 MiB. The second needs root.
+//
+//	DS_STREAM_ENTRIES=20000000 TEST_E2E=1 go test -v -timeout 1h -run StreamLarger ./e2e
+//	DS_LIST_JOBS=10000000 TEST_E2E=1 go test -v -timeout 1h -run ListLarger ./e2e
 package e2e

@@ -1,8 +1,3 @@
-// Command mixed runs a chaos test on local processes.
-//
-// It runs three routers and four servers on loopback, and injects overlapping faults drawn from a seed. In
-// addition to the safety rules of package check, it checks liveness and the accuracy of the health probes
-// (checker.go). It needs Linux, and root for disk faults.
 package main
 
 import (

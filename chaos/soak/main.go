@@ -1,8 +1,3 @@
-// Command soak detects resource leaks and latency that grows over time.
-//
-// It runs a one-router and a three-router store side by side as local processes, under steady load on a
-// bounded key set, with periodic failovers. It fails if memory, descriptors, goroutines, disk use or p99
-// latency trend upward, or if a router exceeds 256 MiB. It needs Linux.
 package main
 
 import (

@@ -20,6 +20,9 @@ import (
 //
 // A pending entry has two items, so the ranks give its count and order both in a group and for a consumer.
 // The last ID is the greater of the stored one and that of the last entry. So XADD is a single splice.
+//
+// A delivery is an ordinary write, and IDs rise across failovers because the last one is in the record.
+// Deliveries count as draining, so a full store still takes them.
 const (
 	entryTree = 0
 	stateTree = 1

@@ -20,6 +20,8 @@ import (
 //
 // SWAPDB does not start while versions are suspect. A write without a reply, from a crashed or deposed
 // router, could otherwise appear after it, in the database that the old map chose.
+//
+// Rejected: moving the keys, whose partitions depend on their database.
 
 // swapProgress is the state of the gate's OpSwap.
 type swapProgress struct {

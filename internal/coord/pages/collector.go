@@ -20,6 +20,11 @@ import (
 //	if a tree is gone or pages may have leaked: list the pages → delete those that no tree needs
 //
 // A tree has its anchor before its first page. So a listed page whose anchor is absent afterwards is garbage.
+//
+// After a crash the collector waits until no version is suspect. A page without an intact replica would
+// make it wait for ever, so then it runs anyway, and skips each tree whose anchor or key is in a suspect
+// partition. That leaves the corrupt page itself if it shares a partition with its anchor or key (2 in
+// 1,024), and a corrupt anchor stops every pass until DEL removes it.
 
 // collector schedules the passes.
 type collector struct {

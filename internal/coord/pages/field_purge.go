@@ -19,6 +19,13 @@ import (
 // expiring fields.
 //
 // Rejected: a durable queue of timers, which would add a second write to each HEXPIRE.
+//
+// A hash's second tree orders the fields by expiry, so HLEN subtracts a rank. A reply that depends on an
+// expiry waits until that time is durable, as for keys. If all fields expire, the record's head has the
+// last expiry and the value has the key's own (internal/kv/field_times.go), so servers count and collect
+// the hash without knowing its fields. The head's type marks such hashes, for eviction and for a new
+// router, which must find them. Rejected: purging on access, with which one HGET could wait for a million
+// deletions; purging in the collector, which sees no small hash.
 
 // purger holds the timers, and schedules the listings.
 type purger struct {

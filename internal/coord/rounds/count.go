@@ -16,6 +16,10 @@ import (
 //
 // The request follows all earlier writes in the server's lane, and precedes the deletion of a replica that is
 // dropped later. So rebalancing need not wait for a count.
+//
+// Only the partitions that have hints are listed. A server subtracts its expired records with a schedule of
+// the next minutes' expiries (internal/server/store/keydir/live_count.go). Rejected: the heartbeats'
+// counts, which are stale and include expired keys.
 
 // keyCount is the state of a count.
 type keyCount struct {

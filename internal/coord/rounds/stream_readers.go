@@ -17,6 +17,9 @@ import (
 // A key counts its changes, and a reader remembers the count at which its last empty attempt started. It
 // enters the lists before its first attempt, so no wakeup is lost. The consumers of a group share that count,
 // and only a few have an attempt at a time. So an entry costs little, however many consumers wait for it.
+//
+// In the round that changed the key, an entry and its delivery are one write. Rejected: waking every
+// consumer, with which an entry costs as many reads as there are idle workers.
 
 // maxGroupAttempts limits the attempts of a group's blocked consumers on one key.
 const maxGroupAttempts = 8

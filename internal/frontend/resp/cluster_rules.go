@@ -4,6 +4,15 @@ import "github.com/distributedstorage/ds/internal/frontend/topology"
 
 // With --cluster the store is a Redis Cluster with one shard. It enforces the rules of many shards, so that
 // an application which works here also works there.
+//
+// The session checks slots by the generic key positions, and only for commands that can have several keys;
+// the core knows nothing of them. A follower tells the leader its number with each proxied client, so that
+// myself and ROLE describe the router that the client has dialed. Cluster mode is a flag, because some
+// libraries switch to cluster mode when CLUSTER SLOTS works. dsctl exempts its connections from the slot
+// rules, since its transactions span slots. Only the servers know whether other databases have keys, so a
+// leader checks that in the background, and exits if so (internal/router/discovery.go). A script that
+// declares no keys gets the slot of its first access, as in Redis: applications pass tagged keys as
+// arguments, and route the call themselves.
 
 // Cluster is the cluster as one client sees it. A session ends with its router's leadership, so it is
 // constant.

@@ -6,4 +6,7 @@
 //
 // Rejected: github.com/hdt3213/rdb, which allocates any length that a corrupt file declares, verifies no
 // checksum, and holds each value in memory.
+//
+// The oldest encoding lets as many versions of Redis as possible load a value. Rejected: the stream format
+// of Redis 7.2, which adds only the consumers' active times, and which Redis 7.0 refuses.
 package rdb

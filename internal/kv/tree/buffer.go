@@ -9,6 +9,11 @@ import (
 // the child has not received yet. Their ranks are relative to the child, and the count in the child's ref
 // includes them. A splice stops at the first buffer that has room for it. A full buffer is flushed to the
 // child, so a page is rewritten once for many changes. Reads apply the buffers on their way.
+//
+// Without buffers, a ZADD at a random place rewrites three leaves and their parents, which is too slow at
+// millions of members. A command still reads the leaf, so each logged change is known to apply and carries
+// a rank: the counts stay exact, and a read merges one short log on each level. The ends of a queue bypass
+// the buffers. The price is a lower fan-out, and that a write may need the pages of other members.
 
 // defaultBufferBytes is the capacity of a buffer in production. Larger buffers need fewer page writes, but
 // leave room for fewer children in a node.

@@ -3,4 +3,12 @@
 //
 // It makes five kinds of request to the API server, so it uses net/http. The official client would be
 // larger than the rest of dsctl.
+//
+// A Helm hook replaces the pods. A StatefulSet's own rolling update knows no order between servers and
+// routers, does not spare the leader, and stops a pod while one with a lower number is down. Rejected: an
+// operator, which is one more process to run and upgrade.
+//
+// In Kubernetes each router has a virtual IP. A replaced pod has a new address, and DNS returns the old one
+// for 30 s. Rejected: a pause between the pods of an upgrade, which does nothing for evictions or for
+// clients.
 package kubernetes

@@ -18,6 +18,16 @@
 //     mirror.go decides which commands run; these three do no I/O
 //   - applier.go and transaction.go run the commands in the store
 //
+// dsctl copy replays a Redis' replication stream in transactions (applier.go). Each one also writes its
+// number to a key that all of them watch, so a lost reply or a failover repeats no command. Before it
+// writes a key, it compares the key's stamp (internal/command/stamp.go) with the one that it left, and so
+// spares the writes of clients that have switched. Rejected: client tracking on the store, which names no
+// database and forgets at a failover.
+//
+// The copy postpones only the expiries that are near (deadlines.go), because a key must not expire before
+// the stream's last command on it. Rejected: a mode in which the store expires nothing, which every server,
+// the sweep and the collectors would have to know.
+//
 // # Scanning
 //
 // Managed services forbid PSYNC. There, CLIENT TRACKING reports the names of changed keys, and each named key
@@ -34,4 +44,9 @@
 // Rejected: keyspace notifications, which need CONFIG SET; DUMP of a large key, which blocks a Redis for as
 // long as it takes to serialize it; withholding all expiries until the cutover, with which a crash of the
 // copy would leave keys that never expire.
+//
+// # Longer tests
+//
+// The tests copy from a live redis-server under random writes and faults, and from a Redis Cluster 20 ms
+// away. The flags -jobs, -seeds and -keys enlarge them.
 package migrate

@@ -10,4 +10,15 @@
 // Rejected: servers that retain their log as of a given position. Hinted and buffered records would need a
 // second mechanism, and a slow reader would fill the disk. Rejected too: copy-on-write of the old record at
 // a key's first write, which would add a read to that write.
+//
+// A restore loads a stream with DS XLOAD. Rejected: XADD and XCLAIM, which cannot recreate a pending entry
+// that was deleted.
+//
+// # Longer tests
+//
+// The first command restores your own dump files, and compares the store with redis-server and with its own
+// backup. The second takes backups while workers move a million jobs between queues.
+//
+//	DS_DUMPS='DIR/*.rdb' go test ./internal/ops/transfer -run PublicDumps
+//	go test -v ./internal/ops/transfer -run BackupOfBusyQueues -jobs 1000000
 package transfer

@@ -24,4 +24,26 @@
 // A volume that loses the tail of its log, or is restored from a backup of its latest incarnation, is
 // detected only by a member that has evidence: a running leader that has its acknowledgements, or a
 // follower that has applied the missing entries.
+//
+// # Disk writes
+//
+// A log append takes one sync; the commit index is written without one. An idle router syncs twice a
+// second, so that a bad disk is known before the group depends on it.
+//
+// # The watchdog
+//
+// A leader steps down when its own PING through the client path has had no reply for 3.5 s, when a write
+// has taken 2 s, or when its syncs are four times slower than both followers'. For a bad disk it does so
+// only if the followers can replace it, since reads need no disk. The watchdog counts ticks, so a pause of
+// the whole process does not trigger it. Rejected: stepping down during a long snapshot to the only
+// reachable follower. Two routers that are cut off from each other would take turns, and neither would
+// finish the snapshot.
+//
+// # Snapshots
+//
+// The log is retained for a snapshot, on disk (log.go). A snapshot streams from an iterator to a file.
+// Meanwhile the leader keeps the log after it, up to twice the bytes sent: a follower on a link that is
+// slower than the writes could never catch up anyway. Only the last 4 MiB of the log are in memory. For
+// older entries raft gets stubs, which the sender fills in from disk. Rejected: reading the disk inside
+// raft's storage interface, where a hung disk would stop the state machine.
 package raftcore

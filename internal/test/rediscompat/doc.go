@@ -1,3 +1,19 @@
 // Package rediscompat tests that Redis' own test suite, common client libraries and job queues run
 // unmodified against the store.
+//
+// "make clients" runs jobs of a dozen client libraries against the store and a redis-server, while servers
+// and the router restart. Then it runs the examples for Sentinel, Cluster and HAProxy, with and without
+// TLS, while the leader is killed, frozen or on a dead host. It requires a write within 3 s of the first
+// fault and 10 s of the others. That needs root, for network namespaces. "make deps CLIENTS=1" installs the
+// libraries.
+//
+// "make redis-suite" runs Redis' own suite, with shorter random loops unless DS_REDIS_SUITE=full.
+// testdata/left-out lists the excluded tests, with reasons.
+//
+// "go test -run Applications" runs Celery, Sidekiq, RQ, Laravel's queue, Django Channels, limits and asynq
+// against three routers and a redis-server, whose results must be equal. Then servers and the leader are
+// killed, and every acknowledged job must be done.
+//
+// "go test -v -run ClusterCost -cost" measures the leader's CPU time per command with and without
+// --cluster, which may add at most 20 %.
 package rediscompat

@@ -8,4 +8,38 @@
 // A step contains all of its random choices. A plan therefore still runs when steps are removed, which lets
 // shrink.go minimize a failing one. The runner (runner.go) runs many seeds in parallel and counts the rare
 // states that they reach (coverage.go).
+//
+// # Kinds of runs
+//
+// Half of the runs rebalance. The flags below are those of internal/test/sim/run.
+//
+// Every third seed has three routers, with the same clients and oracle; -trio runs only those. There, any
+// set of routers is paused, their disks hang, slow down or fill up, and their links are slow or one-way.
+// After a quarter of these faults the campaign heals two routers and checks liveness in simulated time.
+//
+// One seed in four also has collections; -collections runs only those.
+//
+// A fault is skipped if its precondition does not hold, for example if it would destroy the last replica of
+// a record. The totals show how often each kind was applied and skipped. A campaign of 2,000 seeds or more
+// fails if it applies a kind less than once in 500 seeds, or never reaches one of the rare states that it
+// counts. With -collections, about one range of 2,000 seeds in ten falls short by chance, so use a larger
+// range there.
+//
+// # Collections
+//
+// Pages of 64 to 250 bytes, a small cache and small budgets make checkpoints, page reads and long commands
+// frequent. Four clients use lists, hashes, sets, sorted sets and streams: alone, in pipelines,
+// transactions and scripts, with WATCH, expiry, consumer groups, blocking commands and snapshots. Three
+// checks apply:
+//
+//   - The replies are linearizable, according to a model that shares no code with the store. It includes
+//     the expiry of hash fields.
+//   - After every step, each page and anchor that a key's newest record needs is on a disk, and no page has
+//     changed.
+//   - After healing and one pass of the garbage collector, no other page or anchor exists. Expired fields
+//     are gone, although no client has touched their keys.
+//
+// Faults are not skipped for the sake of collections. If one may have destroyed all replicas of a page,
+// commands may fail with the error for a lost page, but their replies must still be right. If it may have
+// destroyed a key's own record, the replies until then are checked, and the clients continue with new keys.
 package campaign

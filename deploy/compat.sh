@@ -62,7 +62,8 @@ check_stories() {
 	mkdir -p "$programs/client" &&
 		cp "$old/client/example_test.go" "$programs/client" &&
 		cp -r "$old/embed/stories" "$programs" || return
-	grep -rl "\"$module/internal/" "$programs" | xargs -r rm
+	# 0.3.0 defines commandChecker in an excluded file.
+	grep -rlE "\"$module/internal/|commandChecker" "$programs" | xargs -r rm
 	cp go.mod go.sum "$programs"
 	(
 		cd "$programs" && go mod edit -module programs && go work init . "$OLDPWD" &&

@@ -43,6 +43,33 @@ func entryOf(key, id string) string {
 	return fmt.Sprintf("*1 *2 $%d %s *1 *2 $%d %s *2 $1 f $1 v", len(key), key, len(id), id)
 }
 
+// XACKDEL and XDELEX work in scripts and transactions. WATCH notices them only if they delete an entry.
+func TestAcknowledgingAndDeleting(t *testing.T) {
+	db := rawClient(t, start(t))
+	do, ctx := commandChecker(t, db), testContext(t)
+	do("XADD s 1 f v", "1-0")
+	do("XADD s 2 f v", "2-0")
+	for _, group := range []string{"g", "h"} {
+		do("XGROUP CREATE s "+group+" 0", "OK")
+		do("XREADGROUP GROUP "+group+" c STREAMS s >", "2-0")
+	}
+	for _, c := range []struct {
+		group, reply string
+		err          error
+	}{{"g", "[2]", nil}, {"h", "[1]", redis.TxFailedErr}} {
+		err := db.Watch(ctx, func(tx *redis.Tx) error {
+			do("EVAL return(redis.call('XACKDEL','s',ARGV[1],'ACKED','IDS',1,1)) 0 "+c.group, c.reply)
+			_, err := tx.TxPipelined(ctx, func(p redis.Pipeliner) error { return p.Do(ctx, "XDELEX", "s", "DELREF", "IDS", 1, 2).Err() })
+			return err
+		}, "s")
+		if err != c.err {
+			t.Errorf("after the XACKDEL of %s, EXEC returns %v, want %v", c.group, err, c.err)
+		}
+	}
+	do("XLEN s", "0 <nil>")
+	do("XPENDING s h", "[0 ")
+}
+
 func TestBlockedStreamReaders(t *testing.T) {
 	c := start(t)
 	db := rawClient(t, c)

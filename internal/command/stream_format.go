@@ -205,6 +205,16 @@ func (s stream) findEntry(id streamID) (it tree.Item, found bool) {
 	return it, found
 }
 
+// deleteEntry removes an entry, notes that in h, and reports whether the entry existed.
+func (s stream) deleteEntry(id streamID, h *streamHeader) bool {
+	rank, _, found := s.Find(entryTree, id.key(nil))
+	if found {
+		s.Remove(entryTree, rank, 1)
+		h.maxDeleted = laterID(h.maxDeleted, id)
+	}
+	return found
+}
+
 // rankAfter returns the rank of the first entry whose ID is greater than id.
 func (s stream) rankAfter(id streamID) int {
 	rank, _, found := s.Find(entryTree, id.key(nil))

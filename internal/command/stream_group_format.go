@@ -34,6 +34,17 @@ func (s stream) decodeGroup(name []byte, v varints) consumerGroup {
 	return consumerGroup{s, name, nameKey(groupsPrefix, name), v.nextID(), v.next()}
 }
 
+// groups iterates over the groups. The caller may change the items of the current group.
+func (s stream) groups() iter.Seq[consumerGroup] {
+	return func(yield func(consumerGroup) bool) {
+		for name, v := range s.names(groupsPrefix) {
+			if !yield(s.decodeGroup(name, v)) {
+				return
+			}
+		}
+	}
+}
+
 // findGroup returns a group. If there is none, write creates it.
 func (s stream) findGroup(name []byte) (g consumerGroup, found bool) {
 	_, value, found := s.Find(stateTree, nameKey(groupsPrefix, name))
@@ -232,8 +243,8 @@ func (g *consumerGroup) skipTo(id streamID) {
 
 // limitEntriesRead lowers the counter of each group that exceeds the number of added entries.
 func (s stream) limitEntriesRead(added int64) {
-	for name, v := range s.names(groupsPrefix) {
-		if g := s.decodeGroup(name, v); g.entriesRead > added {
+	for g := range s.groups() {
+		if g.entriesRead > added {
 			g.entriesRead = added
 			g.write()
 		}

@@ -49,7 +49,8 @@ func TestAutomaticIDsRise(t *testing.T) {
 	}
 }
 
-// drawStreamCommand fills in one of the templates: I is a recent ID, N a count, G a group and C a consumer.
+// drawStreamCommand fills in one of the templates: I is a recent ID, N a count, G a group, C a consumer
+// and P a policy for references.
 func drawStreamCommand(rng *rand.Rand, added int, templates []string) (words []string) {
 	for word := range strings.FieldsSeq(templates[rng.IntN(len(templates))]) {
 		switch word {
@@ -57,6 +58,8 @@ func drawStreamCommand(rng *rand.Rand, added int, templates []string) (words []s
 			word = fmt.Sprint("1-", max(0, added-rng.IntN(30)))
 		case "N":
 			word = fmt.Sprint(1 + rng.IntN(1+rng.IntN(40)))
+		case "P":
+			word = []string{"keepref", "delref", "acked"}[rng.IntN(3)]
 		case "G", "C":
 			word += strings.Repeat("\x00", rng.IntN(3))
 		}
@@ -70,7 +73,8 @@ func TestLagIsUnknownOrExact(t *testing.T) {
 	s, rng := newPagedKeyspace(t, inMemory), rand.New(rand.NewPCG(1, 0))
 	s.do("xgroup", "create", "s", "g", "0", "mkstream")
 	templates := append(slices.Repeat([]string{"xadd s 1-* f v"}, 12),
-		"xtrim s maxlen N", "xdel s I", "xreadgroup group g a noack count N streams s >", "xgroup setid s g I", "xclaim s g a 0 I lastid I")
+		"xtrim s maxlen N P", "xdel s I", "xclaim s g a 0 I force",
+		"xreadgroup group g a noack count N streams s >", "xgroup setid s g I", "xclaim s g a 0 I lastid I")
 	progress, added, known := regexp.MustCompile(`last-delivered-id (\S+) .* lag (\w+)`), 0, 0
 	for range 3000 {
 		words := drawStreamCommand(rng, added-1, templates)
@@ -135,7 +139,7 @@ func TestMissingPagesDoNotChangeStreams(t *testing.T) {
 		"xreadgroup group G C count N streams s >", "xreadgroup group G C streams s s > I", "xack s G I I I", "xpending s G",
 		"xpending s G - + N", "xpending s G I + N C", "xclaim s G C 0 I I I force lastid I", "xautoclaim s G C 0 - count N", "xinfo groups s",
 		"xinfo consumers s G", "xinfo stream s full count N", "copy s t replace", "xgroup destroy t G", "xinfo stream t",
-		"ds xload t 6 pending G I C 0 1 4 owned G C I")
+		"ds xload t 6 pending G I C 0 1 4 owned G C I", "xdelex s P ids 2 I I", "xackdel s G P ids 3 I I I", "xadd s P maxlen 50 1-* f v")
 	for seed := range uint64(3) {
 		cfg := tree.Config{
 			PageBytes: 64, BufferBytes: 64, CheckpointBytes: 200, CheckpointChanges: 8, MaxRecordBytes: 2000, MaxDirtyNodes: 60,

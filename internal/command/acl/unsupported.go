@@ -12,7 +12,7 @@ import (
 // unknown name is an error: a misspelled "-flushal" must not leave FLUSHALL allowed.
 var unsupportedNames = strings.Fields(`
 	@bloom @cms @cuckoo @graph @json @search @tdigest @timeseries @topk @vectorset
-	client|import-source clusterscan commandlog hotkeys sentinel sflush trimslots xackdel xcfgset xdelex
+	client|import-source clusterscan commandlog hotkeys sentinel sflush trimslots xcfgset
 	vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim`)
 
 // isUnsupported reports whether name, in lower case, is a command, subcommand or category that only other

@@ -37,7 +37,7 @@ type operation struct {
 	refusal       string // why the store can't run it, as a reason for leaving its keys out
 	continues     bool   // the next operation belongs to the same transaction of the source
 
-	// uncertain means that it reads keys that it does not name, which may differ in the store.
+	// uncertain means that its result may differ in the store, as when it reads keys that it does not name.
 	uncertain bool
 
 	expired  bool        // it deletes only what has reached its expiry
@@ -91,7 +91,7 @@ func (t translator) translate(words []string) []operation {
 	case (name == "RESTORE" || name == "RESTORE-ASKING") && n >= 4:
 		return []operation{t.restore(words)}
 	case name == "XADD" || name == "XTRIM":
-		words = dropTrimLimit(words)
+		return []operation{t.trim(words)}
 	case n >= 3:
 		return []operation{t.locateKeys(words)}
 	}
@@ -201,23 +201,28 @@ func (t translator) setFields(words []string) []operation {
 	return ops
 }
 
-// dropTrimLimit removes the option LIMIT from XADD or XTRIM. Redis makes an approximate threshold exact
-// before it propagates it, but keeps the limit, which is a syntax error without "~".
-func dropTrimLimit(words []string) []string {
-	for i := 2; i+1 < len(words); i++ {
-		switch strings.ToUpper(words[i]) {
-		case "NOMKSTREAM":
-		case "MAXLEN", "MINID":
-			if i++; words[i] == "=" {
+// trim translates XADD or XTRIM. Redis makes an approximate threshold exact before it propagates it, but
+// keeps LIMIT, which is a syntax error without "~". With ACKED or DELREF, the threshold does not determine
+// what Redis has removed: that also depends on the bounds of its nodes.
+func (t translator) trim(words []string) operation {
+	o := t.onKey(modifies, words...)
+	for i := 2; i < len(o.words); i++ {
+		switch option, hasValue := strings.ToUpper(o.words[i]), i+1 < len(o.words); {
+		case option == "NOMKSTREAM" || option == "KEEPREF":
+		case option == "ACKED" || option == "DELREF":
+			o.uncertain = true
+		case hasValue && (option == "MAXLEN" || option == "MINID"):
+			if i++; o.words[i] == "=" {
 				i++
 			}
-		case "LIMIT":
-			return slices.Delete(words, i, i+2)
+		case hasValue && option == "LIMIT":
+			o.words = slices.Delete(o.words, i, i+2)
+			i--
 		default: // the ID, which the fields follow
-			return words
+			return o
 		}
 	}
-	return words
+	return o
 }
 
 func (t translator) restore(words []string) operation {

@@ -51,6 +51,8 @@ func TestTranslation(t *testing.T) {
 		"GEORADIUSBYMEMBER a store 1 m STOREDIST b": "[{0 b}] [{0 a}]",
 		"ZINTERSTORE c 2 a b WEIGHTS 1 2":           "[{0 c}] [{0 a} {0 b}]",
 		"COPY a b db 3":                             "[{3 b}] [{0 a}]",
+		"XACKDEL a g ACKED IDS 1 1-0":               "[{0 a}] []",
+		"XDELEX a IDS 1 1-0":                        "[{0 a}] []",
 		"MOVE a 3":                                  "[{0 a} {3 a}] []",
 		"XGROUP SETID a g 0":                        "[{0 a}] []",
 	} {
@@ -67,6 +69,20 @@ func TestTranslation(t *testing.T) {
 		o := translator{}.translate(strings.Fields(command))[0]
 		if got := fmt.Sprint(show(o.writes), " ", show(o.reads)); got != want {
 			t.Errorf("%s: writes and reads %s, want %s", command, got, want)
+		}
+	}
+}
+
+func TestTranslationOfTrimming(t *testing.T) {
+	for command, want := range map[string]string{
+		"XADD k KEEPREF MAXLEN = 5 LIMIT 9 1-0 ACKED v": "[XADD k KEEPREF MAXLEN = 5 1-0 ACKED v] false",
+		"XADD k delref MINID = 5 LIMIT 9 6-0 LIMIT 1":   "[XADD k delref MINID = 5 6-0 LIMIT 1] true",
+		"XTRIM k MAXLEN = 5 LIMIT 9 ACKED":              "[XTRIM k MAXLEN = 5 ACKED] true",
+		"XTRIM k LIMIT":                                 "[XTRIM k LIMIT] false",
+	} {
+		o := translator{}.translate(strings.Fields(command))[0]
+		if got := fmt.Sprint(o.words, o.uncertain); got != want {
+			t.Errorf("%s: the words and uncertain are %s, want %s", command, got, want)
 		}
 	}
 }

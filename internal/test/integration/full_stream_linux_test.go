@@ -17,6 +17,10 @@ func (s *scenario) drainStream(db *redis.Client, entries int) {
 	for n := range entries {
 		ids = append(ids, fmt.Sprint(n+1))
 	}
+	for _, command := range [][]any{{"XACKDEL", "stream", "g", "ACKED", "IDS", 1, 1}, {"XDELEX", "stream", "DELREF", "IDS", 1, 2}, {"XTRIM", "stream", "MINID", 4, "DELREF"}} {
+		must(s.T, db.Do(s.ctx, command...).Err())
+		entries--
+	}
 	acknowledged, trimmed := db.XAck(s.ctx, "stream", "g", ids...), db.XTrimMaxLen(s.ctx, "stream", 0)
 	if int(acknowledged.Val()) != entries || int(trimmed.Val()) != entries {
 		s.Errorf("%d entries were acknowledged (%v), and %v", acknowledged.Val(), acknowledged.Err(), trimmed)

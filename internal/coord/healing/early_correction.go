@@ -56,6 +56,10 @@ const (
 // accepts only deletes, of which a large table may have few.
 const lowCapacityScanLimit = 32
 
+// maxSkippedHints is about how many hints StartReplays passes over at a time. While a large transaction
+// commits, none of its hints can be replayed.
+const maxSkippedHints = 1024
+
 // maxReplayBytes limits the values being replayed to one server. Above it no further replay starts.
 const maxReplayBytes = 16 << 20
 
@@ -68,16 +72,16 @@ func (c *EarlyCorrection) StartReplays(s *peers.Server) {
 		return
 	}
 	var slot reqtable.Slot
-	walked := 0
+	walked, skipped := 0, 0
 	for !p.PassDone {
 		if s.Owed == 0 || s.Room == wire.CapacityFull || s.Hangs() || !c.Peers.AcceptsRepairs(s) || p.Active >= c.Work.RepairThrottle.Share || p.Bytes >= maxReplayBytes {
 			return
 		}
-		entry := c.nextHint(s, &slot)
+		entry := c.nextHint(s, &slot, &skipped)
 		if entry == nil {
 			p.Partition, p.At = (p.Partition+1)%kv.Partitions, reqtable.Cursor{}
 			p.PassDone = p.Partition == 0
-			if walked++; s.Room == wire.CapacityLow && walked == lowCapacityScanLimit {
+			if walked++; s.Room == wire.CapacityLow && walked == lowCapacityScanLimit || skipped >= maxSkippedHints {
 				return
 			}
 			continue
@@ -101,8 +105,9 @@ func (c *EarlyCorrection) Tick(s *peers.Server) {
 }
 
 // nextHint returns the next hint that can be replayed to the server: the record fits, and is not already
-// being replayed. It returns nil at the end of the partition.
-func (c *EarlyCorrection) nextHint(s *peers.Server, into *reqtable.Slot) *reqtable.Slot {
+// being replayed. It returns nil at the end of the partition. It counts the hints of writes in progress in
+// skipped.
+func (c *EarlyCorrection) nextHint(s *peers.Server, into *reqtable.Slot, skipped *int) *reqtable.Slot {
 	p := &s.Replay
 	copy := c.Places.Copy(p.Partition, s.Number)
 	if copy < 0 || c.Hints.Table.Owed(p.Partition, copy) == 0 || c.Hints.Partitions.BulkReplay.Has(p.Partition) {
@@ -113,9 +118,13 @@ func (c *EarlyCorrection) nextHint(s *peers.Server, into *reqtable.Slot) *reqtab
 		if e, p.At = c.Hints.Table.Next(p.Partition, p.At, into); e == nil {
 			return nil
 		}
-		if e.Owed.Has(copy) && !e.Busy && s.Room.Admits(e.Head, kv.Head{}) && !c.awaitsHintSync(e) && !c.awaitsAck(e, copy) {
+		if !e.Owed.Has(copy) || e.Busy || !s.Room.Admits(e.Head, kv.Head{}) {
+			continue
+		}
+		if !c.awaitsHintSync(e) && !c.awaitsAck(e, copy) {
 			return e
 		}
+		*skipped++
 	}
 }
 

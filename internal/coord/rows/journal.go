@@ -47,7 +47,7 @@ func (c *Journal) Put(key []byte, parts ...[]byte) {
 	op := step.JournalOp{Key: c.BytesToJournal(key)}
 	op.Value.From = uint32(len(e.JournalBytes))
 	for _, p := range parts {
-		e.JournalBytes = append(e.JournalBytes, p...)
+		e.JournalBytes = append(step.Grow(e.JournalBytes, len(p)), p...)
 	}
 	op.Value.To = uint32(len(e.JournalBytes))
 	c.emit(op)
@@ -81,7 +81,7 @@ func (c *Journal) emit(op step.JournalOp) {
 		return
 	}
 	c.emitDeferred()
-	c.Effects.Journal = append(c.Effects.Journal, op)
+	c.Effects.Journal = append(step.Grow(c.Effects.Journal, 1), op)
 	c.emitted = true
 }
 
@@ -109,7 +109,7 @@ func (c *Journal) SyncMeta(m Meta) { c.Durable = m }
 // BytesToJournal copies b into the step's effects, for the key of a JournalOp or a JournalRead.
 func (c *Journal) BytesToJournal(b []byte) step.Range {
 	from := uint32(len(c.Effects.JournalBytes))
-	c.Effects.JournalBytes = append(c.Effects.JournalBytes, b...)
+	c.Effects.JournalBytes = append(step.Grow(c.Effects.JournalBytes, len(b)), b...)
 	return step.Range{From: from, To: uint32(len(c.Effects.JournalBytes))}
 }
 

@@ -257,6 +257,15 @@ func (e *Effects) Reset() {
 	e.Events, e.Changes, e.Expired, e.ExpiredFields, e.Evicted = e.Events[:0], e.Changes[:0], 0, 0, 0
 }
 
+// Grow returns s with room for n more elements. It doubles the capacity. Append adds only a quarter to a
+// long slice, and so copies the effects of a large transaction five times.
+func Grow[T any](s []T, n int) []T {
+	if len(s)+n <= cap(s) {
+		return s
+	}
+	return append(make([]T, 0, max(len(s)+n, 2*cap(s))), s...)
+}
+
 // Base is the state shared by all parts of the core: settings, clocks and the current step's effects.
 type Base struct {
 	Config Config
@@ -273,7 +282,7 @@ type Base struct {
 // Event adds an event to the current step's effects.
 func (c *Base) Event(ev Event) {
 	ev.DB = c.Databases.Visible(ev.DB)
-	c.Effects.Events = append(c.Effects.Events, ev)
+	c.Effects.Events = append(Grow(c.Effects.Events, 1), ev)
 }
 
 // Env returns the environment in which commands run.

@@ -48,6 +48,9 @@ func (r *Router) newClientPort(changes []respserver.Change, code map[string]stri
 	cfg.MaxOutput += l.MaxValue
 	cfg.MaxPubSubBytes += l.MaxValue
 	l.MaxCommand = max(l.MaxCommand, 2*(l.MaxKey+l.MaxValue)) // any key-value pair fits
+	// A transaction needs several times the memory of its request or reply.
+	l.MaxCommand, cfg.LongestReply = max(l.MaxCommand, int(r.cfg.Core.TxnBytes/4)), int(r.cfg.Core.TxnBytes/3)
+	l.MaxTransaction = l.MaxCommand
 	cfg.ValueBytes = r.cfg.Core.LargeBytes
 	if limit := debug.SetMemoryLimit(-1); limit < math.MaxInt64 {
 		cfg.Memory = limit

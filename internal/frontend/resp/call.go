@@ -128,7 +128,7 @@ func (c *call) render(h *handlers, b []byte, res response) []byte {
 	if render := res.slot.cmd.render; render != nil {
 		return render(h, b, res)
 	}
-	return res.appendAsReply(b, c.client.limits.MaxReply)
+	return res.appendAsReply(b)
 }
 
 // wallMicros returns the time of the command in Unix microseconds.

@@ -61,25 +61,40 @@ func (s *Session) finishCommand(seq uint64, res response) (reserved bool) {
 		sl.shared = res.body
 	}
 	if seq != q.head {
-		sl.buf = s.dispatcher.render(q.getBuffer(), res)
-		s.stats.countReply(sl.cmd, sl.buf, sl.start)
-		if sl.done = true; sl.suppress {
-			sl.buf = sl.buf[:0]
-		}
+		sl.buf, sl.done = s.render(q.getBuffer(), res), true
 		q.queuedBytes += len(sl.buf) + len(sl.shared)
 		s.dispatcher.barrier.commandFinished(sl.cmd, seq)
 		return false
 	}
-	from := len(q.out)
-	q.out = s.dispatcher.render(q.out, res)
-	s.stats.countReply(sl.cmd, q.out[from:], sl.start)
-	if sl.suppress {
-		q.out = q.out[:from]
-	}
+	q.out = s.render(q.out, res)
 	q.appendShared(sl.shared, reserved)
 	q.pop()
 	q.drainFinished()
 	return reserved
+}
+
+// render appends a command's reply to b, unless it is suppressed. A long reply gets a buffer of its own
+// instead, which is sent like a large value, without further copies.
+func (s *Session) render(b []byte, res response) []byte {
+	sl := res.slot
+	long := len(res.Value) > maxIdleBuffer && sl.shared == nil
+	out := b
+	if long {
+		out = make([]byte, 0, len(res.body)+len(res.body)/64) // RESP is seldom longer than the core's encoding
+	}
+	from := len(out)
+	out = s.dispatcher.render(out, res)
+	s.stats.countReply(sl.cmd, out[from:], sl.start)
+	switch {
+	case sl.suppress:
+		return b
+	case !long:
+		return out
+	case len(out) <= maxIdleBuffer:
+		return append(b, out...)
+	}
+	sl.shared = out[:len(out)-len("\r\n")] // appendShared adds the terminator
+	return b
 }
 
 // Committed releases the reply that waits for Host.AwaitCommit.
@@ -110,14 +125,11 @@ func (r response) failureText() string {
 	return r.Fault.Text()
 }
 
-// appendAsReply appends the core's response as the reply. An aggregate longer than maxReply bytes becomes an
-// error.
-func (r response) appendAsReply(b []byte, maxReply int) []byte {
+// appendAsReply appends the core's response as the reply.
+func (r response) appendAsReply(b []byte) []byte {
 	switch {
 	case r.failed():
 		return r.appendFailure(b)
-	case r.Code.IsAggregate() && len(r.body) > maxReply:
-		return appendError(b, errReplyTooLong)
 	case r.slot.shared != nil:
 		return appendBulkHeader(b, len(r.slot.shared))
 	}

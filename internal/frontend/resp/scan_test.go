@@ -119,7 +119,7 @@ func TestReplyOverTheLimitIsAnError(t *testing.T) {
 		r.call("SET", strconv.Itoa(i), strings.Repeat("v", 60))
 	}
 	expect(t, r.call("KEYS", "*"), "-"+errReplyTooLong+": use SCAN\r\n")
-	expect(t, r.call("MGET", "1", "2"), "-"+errReplyTooLong+"\r\n")
+
 	expect(t, r.call("PING"), "+PONG\r\n")
 }
 

@@ -45,7 +45,7 @@ func (h *scriptHandler) renderEval(b []byte, res response) []byte {
 		}
 		h.applyEffects(res.slot.script)
 	}
-	return res.appendAsReply(b, h.client.limits.MaxReply)
+	return res.appendAsReply(b)
 }
 
 // applyEffects applies the side effects of a finished script: it counts the script's commands, logs its ACL

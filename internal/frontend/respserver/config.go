@@ -41,6 +41,7 @@ type Config struct {
 	// not read.
 	ReplyBytes     int64
 	ValueBytes     int64 // bytes of large values that the engine lends at a time
+	LongestReply   int   // bytes of the engine's longest reply, by which a client may exceed MaxOutput
 	MaxPubSubBytes int   // bytes of unread messages at which a client is disconnected
 	TrackedKeys    int   // keys tracked for client-side caching; any more cause invalidations
 	MaxOutput      int   // bytes of unread replies at which a client is disconnected

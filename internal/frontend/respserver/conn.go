@@ -100,7 +100,7 @@ func (c *Conn) collectLocked() {
 		c.server.stats.out.Add(int64(c.appendLocked()))
 		s.Sent()
 	}
-	if max(c.out.Pending(), s.QueuedReplyBytes()) > c.server.cfg.MaxOutput {
+	if max(c.out.Pending(), s.QueuedReplyBytes()) > c.server.cfg.MaxOutput+c.server.cfg.LongestReply {
 		c.close(reasonOutput)
 	}
 	c.updateChargeLocked()

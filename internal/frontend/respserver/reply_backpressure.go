@@ -21,7 +21,7 @@ type replyBudget struct {
 
 func (a *replyBudget) init(cfg *Config) {
 	a.limit, a.lendable = cfg.ReplyBytes, cfg.ValueBytes
-	a.hard = a.limit + a.lendable + int64(cfg.Limits.MaxReply) // one reply may exceed both
+	a.hard = a.limit + a.lendable + int64(max(cfg.Limits.MaxReply, cfg.LongestReply)) // one reply may exceed both
 }
 
 // shareDivisor limits a connection to this fraction of the unused budget.

@@ -83,8 +83,8 @@ func (t *settings) init(cfg *Config, us *users) {
 		{name: "appendonly", value: "yes", fixed: always},
 		{name: "backup-time", value: "0", kind: settingInt, to: math.MaxInt64}, // dsctl backup sets it
 		{name: "busy-reply-threshold", alias: "lua-time-limit", value: strconv.FormatInt(cfg.BusyMillis, 10), kind: settingInt, to: math.MaxInt64},
-		{name: "client-output-buffer-limit", value: "normal " + number(cfg.MaxOutput) + " 0 0 pubsub " + number(cfg.MaxPubSubBytes) + " 0 0", fixed: "--max-value and --answer-budget set it"},
-		{name: "client-query-buffer-limit", value: number(cfg.Limits.MaxCommand), fixed: "--max-key and --max-value set it", kind: settingBytes},
+		{name: "client-output-buffer-limit", value: "normal " + number(cfg.MaxOutput+cfg.LongestReply) + " 0 0 pubsub " + number(cfg.MaxPubSubBytes) + " 0 0", fixed: "--max-value and --transaction-budget set it"},
+		{name: "client-query-buffer-limit", value: number(cfg.Limits.MaxCommand), fixed: "--max-value and --transaction-budget set it", kind: settingBytes},
 		{name: "daemonize", value: "no", fixed: "it is immutable"},
 		{name: "cluster-enabled", value: yesNo(cfg.Cluster != nil), fixed: "it is set by --cluster"},
 		{name: "databases", value: number(cfg.Limits.Databases), fixed: "it is stored in every data directory"},

@@ -72,8 +72,9 @@ func (j *Journal) markBeforeCommit(t *group) error {
 // rows.CollectionsKey. After a crash in between, an earlier release still refuses to lead, because it does
 // not know that row.
 func (j *Journal) applyAndMark(a *routers.Applied) error {
-	enables := !j.HasCollections() && bytes.Contains(a.Step, rows.CollectionsKey) // or a client's value does
-	if err := j.applyStep(a); err != nil || !enables {
+	step := a.Step.Join(positionRowBytes)
+	enables := !j.HasCollections() && bytes.Contains(step, rows.CollectionsKey) // or a client's value does
+	if err := j.applyStep(a, step); err != nil || !enables {
 		return err
 	}
 	return j.markFormat()

@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"bytes"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -46,7 +45,7 @@ func TestFollowerRaisesFormatWithFirstCollection(t *testing.T) {
 		batch := j.db.NewBatch()
 		defer batch.Close()
 		_ = batch.Set(append([]byte{corePrefix}, key...), value, nil)
-		if err := j.Write(&routers.Write{Applied: []routers.Applied{{Step: bytes.Clone(batch.Repr())}}}); err != nil {
+		if err := j.Write(&routers.Write{Applied: []routers.Applied{{Step: routers.SplitStep(batch.Repr(), 3)}}}); err != nil {
 			t.Fatal(err)
 		}
 	}

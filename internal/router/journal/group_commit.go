@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/batchrepr"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
@@ -32,9 +33,9 @@ type segment struct {
 	large *largeStep // replaces batch until the committer writes it
 }
 
-// largeStep holds the operations of a step with large values. They are copied into a batch only at commit
-// time, so that Enqueue does not block on the copy. That batch is allocated at its final size, because a
-// growing batch doubles.
+// largeStep holds the operations of a step with large values or very many rows. They are copied into a batch
+// only at commit time, so that Enqueue does not block on the copy. That batch is allocated at its final size,
+// because a growing batch doubles.
 type largeStep struct {
 	ops   []step.JournalOp
 	bytes []byte
@@ -50,6 +51,9 @@ func (t *group) empty() bool { return t.used == 0 && t.seq == 0 }
 func (t *group) add(db *pebble.DB, e *step.Effects) {
 	switch {
 	case len(e.Journal) == 0:
+	case len(e.JournalBytes) > segmentBytes:
+		t.forLarge(db).large = &largeStep{e.Journal, e.JournalBytes}
+		defer func() { e.Journal, e.JournalBytes = nil, nil }() // after the reads, whose keys are there too
 	case hasLarge(e.Journal):
 		t.forLarge(db).large = &largeStep{slices.Clone(e.Journal), bytes.Clone(e.JournalBytes)}
 	default:
@@ -100,7 +104,9 @@ func (l *largeStep) toBatch(db *pebble.DB) *pebble.Batch {
 	for i := range l.ops {
 		size += len(l.ops[i].Shared) + opOverhead
 	}
-	batch := db.NewBatchWithSize(size)
+	batch := db.NewBatch()
+	// NewBatchWithSize would round up to a power of two. An empty batch is always valid.
+	_ = batch.SetRepr(make([]byte, batchrepr.HeaderLen, size))
 	for i := range l.ops {
 		appendOp(batch, &l.ops[i], l.bytes)
 	}

@@ -2,13 +2,21 @@ package journal
 
 import (
 	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
+	routers "github.com/distributedstorage/ds/internal/router/raftcore"
+	"github.com/distributedstorage/ds/internal/test/allocs"
 )
 
 // shared adds a row whose value is passed by reference.
@@ -85,4 +93,69 @@ func largeRows(t *testing.T, fs vfs.FS, value []byte) (n int) {
 		t.Fatal(err)
 	}
 	return n
+}
+
+// A step of very many rows is not copied under the router's lock, and the next step can't overwrite it.
+func TestStepOfManyRows(t *testing.T) {
+	const rows = 5000
+	fs := vfs.NewMem()
+	j := openWith(t, Options{FS: fs})
+	value := strings.Repeat("v", segmentBytes/rows)
+	var s script
+	s.set(1, "value", value)
+	for n := range rows {
+		s.set(uint64(2+n), strconv.Itoa(n), value)
+	}
+	if n := allocs.Of(func() { s.send(j) }); n > segmentBytes/2 {
+		t.Errorf("Enqueue allocated %d bytes", n)
+	}
+	s.set(rows+2, "next", "x")
+	s.send(j)
+	_, until := watch(j)
+	until(rows + 2)
+	closeNow(t, j)
+	if n := largeRows(t, fs, []byte(value)); n != rows+2 {
+		t.Errorf("%d rows are there", n)
+	}
+}
+
+// Wherever a crash interrupts the write of many log entries, the log has no gap and reaches the commit index.
+func TestCrashWithinLargeLogWrite(t *testing.T) {
+	const entries, committed = 6, 3
+	save := routers.Save{Hard: &pb.HardState{Term: new(uint64(1)), Commit: new(uint64(committed))}, Sync: true}
+	for n := range uint64(entries) {
+		save.Entries = append(save.Entries, &pb.Entry{Term: save.Hard.Term, Index: new(n + 1), Data: make([]byte, routers.MaxChunkBytes)})
+	}
+	mem := vfs.NewCrashableMem()
+	var armed atomic.Bool
+	crashes := make(chan *vfs.MemFS, 4*entries)
+	injector := errorfs.InjectorFunc(func(op errorfs.Op) error {
+		// Each batch exceeds the memtable, and so starts a new WAL.
+		if armed.Load() && strings.HasSuffix(op.Path, ".log") && (op.Kind == errorfs.OpCreate || op.Kind == errorfs.OpReuseForWrite) {
+			crashes <- mem.CrashClone(percent(0))
+		}
+		return nil
+	})
+	j := openWith(t, Options{FS: errorfs.Wrap(mem, injector), MemTable: minMemTable, Group: true})
+	armed.Store(true)
+	if err := j.Write(&routers.Write{Save: save}); err != nil {
+		t.Fatal(err)
+	}
+	crashes <- mem.CrashClone(percent(0))
+	closeNow(t, j)
+	close(crashes)
+	var lengths []int
+	for fs := range crashes {
+		j := openWith(t, Options{FS: fs, Group: true})
+		s, err := j.Join(0, 1)
+		closeNow(t, j)
+		n := len(s.Log)
+		if err != nil || uint64(n) < s.Hard.GetCommit() || n > 0 && !proto.Equal(s.Log[n-1], save.Entries[n-1]) {
+			t.Fatalf("%d entries, state %v, error %v", n, s.Hard, err)
+		}
+		lengths = append(lengths, n)
+	}
+	if !slices.Contains(lengths, committed) || lengths[len(lengths)-1] != entries {
+		t.Errorf("the crashes left logs of %v entries", lengths)
+	}
 }

@@ -171,24 +171,39 @@ func (j *Journal) save(s *routers.Save) (err error) {
 		}
 		j.logEnd = s.Entries[n-1].GetIndex() + 1
 	}
-	for _, entry := range s.Entries {
-		err = errors.Join(err, setMessage(batch, entryKey(entry.GetIndex()), entry))
-	}
 	if s.Cut > j.logStart {
 		err = errors.Join(err, batch.DeleteRange(entryKey(j.logStart), entryKey(s.Cut), nil))
 		j.logStart = s.Cut
 	}
-	if s.Seen != j.seen || s.Sync && batch.Empty() { // Pebble does not sync an empty batch
+	if s.Seen != j.seen || s.Sync && batch.Empty() && len(s.Entries) == 0 { // Pebble does not sync an empty batch
 		var seen []byte
 		for _, l := range s.Seen {
 			seen = appendIncarnation(seen, l)
 		}
 		err = errors.Join(err, batch.Set(seenKey, seen, nil))
 	}
-	if err != nil || batch.Empty() {
+	if err != nil || batch.Empty() && len(s.Entries) == 0 {
 		return err
 	}
 	j.seen = s.Seen
+	return j.commitWithEntries(batch, s)
+}
+
+// commitWithEntries adds the log entries to batch, and commits it. The entries of a large step take several
+// batches, so that Pebble never holds copies of all. A crash may then leave only the first entries, which is
+// a valid log as long as it reaches the commit index.
+func (j *Journal) commitWithEntries(batch *pebble.Batch, s *routers.Save) error {
+	for _, entry := range s.Entries {
+		if batch.Len() > routers.MaxChunkBytes && entry.GetIndex() > s.Hard.GetCommit() {
+			if err := j.db.Apply(batch, pebble.NoSync); err != nil {
+				return err
+			}
+			batch.Reset()
+		}
+		if err := setMessage(batch, entryKey(entry.GetIndex()), entry); err != nil {
+			return err
+		}
+	}
 	return j.db.Apply(batch, j.durability(s.Sync))
 }
 
@@ -232,16 +247,22 @@ func (j *Journal) LoadEntries(entries []*pb.Entry) (_ []*pb.Entry, found bool, _
 }
 
 func setMessage(batch *pebble.Batch, key []byte, m proto.Message) error {
-	value, err := proto.Marshal(m)
-	return errors.Join(err, batch.Set(key, value, nil))
+	op := batch.SetDeferred(len(key), proto.Size(m))
+	copy(op.Key, key)
+	_, err := proto.MarshalOptions{}.MarshalAppend(op.Value[:0], m)
+	return errors.Join(err, op.Finish())
 }
 
+// positionRowBytes is room for the row that applyStep adds to a step. Without it, Pebble would copy the step
+// into a buffer of twice the size.
+const positionRowBytes = 256
+
 // applyStep applies a committed step to the rows. It is already in the raft log, so it needs no sync.
-func (j *Journal) applyStep(a *routers.Applied) error {
+func (j *Journal) applyStep(a *routers.Applied, step []byte) error {
 	batch := j.db.NewBatch()
 	defer batch.Close()
 	if a.Step != nil {
-		if err := batch.SetRepr(a.Step); err != nil {
+		if err := batch.SetRepr(step); err != nil {
 			return fmt.Errorf("decoding a raft log entry: %w", err)
 		}
 	}

@@ -50,7 +50,7 @@ func (x *raftGroup) start(n int) {
 	x.rows[n] = openWith(x.t, Options{FS: x.disks[n], Group: true})
 	stored, err := x.rows[n].Join(n, x.random)
 	x.must(err)
-	x.members[n] = routers.New(routers.Config{LogBytes: 8000, CacheBytes: 1, ChunkBytes: 40}, stored)
+	x.members[n] = routers.New(routers.Config{LogBytes: 8000, CacheBytes: 1}, stored)
 	for o, other := range x.members {
 		if o != n && other != nil {
 			x.inbox[o] = append(x.inbox[o], envelope{in: routers.Input{Kind: routers.InHello, From: n, Hello: x.members[n].Hello()}})
@@ -189,7 +189,7 @@ func (x *raftGroup) write(key, value string) {
 	batch := x.rows[lead].db.NewBatch()
 	x.must(batch.Set(append([]byte{corePrefix}, key...), []byte(value), nil))
 	x.random++
-	x.step(lead, envelope{in: routers.Input{Kind: routers.InPropose, Epoch: x.leads[lead], N: x.random, Step: slices.Clone(batch.Repr())}})
+	x.step(lead, envelope{in: routers.Input{Kind: routers.InPropose, Epoch: x.leads[lead], N: x.random, Step: routers.SplitStep(batch.Repr(), 40)}})
 	x.must(batch.Close())
 	for range 3 {
 		x.leader()

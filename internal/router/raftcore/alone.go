@@ -14,7 +14,7 @@ func (s *Stored) UnappliedSteps() (steps [][]byte) {
 			w = stepAssembler{}
 		default:
 			if step, done := w.addChunk(entry.GetData()); done {
-				steps = append(steps, step)
+				steps = append(steps, step.Join(0))
 			}
 		}
 	}

@@ -10,24 +10,45 @@ const (
 	chunkStub // never stored or sent: see Stub
 )
 
-// maxChunkBytes is the default size limit of a chunk. It bounds the size of messages.
-const maxChunkBytes = 1 << 20
+// MaxChunkBytes is the size limit of a chunk. It bounds the size of messages.
+const MaxChunkBytes = 1 << 20
 
-// splitStep splits a step into entry payloads, each with at most maxBytes bytes of the step.
-func splitStep(step []byte, maxBytes int) (list [][]byte) {
+// Chunks is a step as the payloads of consecutive log entries. The driver splits and joins steps, because
+// the state machine would miss heartbeats while it copies a large one.
+type Chunks [][]byte
+
+// SplitStep copies a step into chunks, each with at most maxBytes bytes of it.
+func SplitStep(step []byte, maxBytes int) (c Chunks) {
 	for len(step) > maxBytes {
-		list = append(list, append([]byte{chunkMore}, step[:maxBytes]...))
+		c = append(c, append([]byte{chunkMore}, step[:maxBytes]...))
 		step = step[maxBytes:]
 	}
-	return append(list, append([]byte{chunkLast}, step...))
+	return append(c, append([]byte{chunkLast}, step...))
 }
 
-// stepAssembler reassembles steps from their chunks.
-type stepAssembler struct{ partial []byte }
+// Size returns the length of the step in bytes.
+func (c Chunks) Size() (n int) {
+	for _, chunk := range c {
+		n += len(chunk) - 1
+	}
+	return n
+}
+
+// Join returns a copy of the step, with capacity for spare more bytes.
+func (c Chunks) Join(spare int) []byte {
+	step := make([]byte, 0, c.Size()+spare)
+	for _, chunk := range c {
+		step = append(step, chunk[1:]...)
+	}
+	return step
+}
+
+// stepAssembler collects the chunks of a step.
+type stepAssembler struct{ partial Chunks }
 
 // addChunk appends a chunk. If it is the last one, addChunk returns the complete step.
-func (w *stepAssembler) addChunk(chunk []byte) (step []byte, done bool) {
-	w.partial = append(w.partial, chunk[1:]...)
+func (w *stepAssembler) addChunk(chunk []byte) (step Chunks, done bool) {
+	w.partial = append(w.partial, chunk)
 	if chunk[0] == chunkMore {
 		return nil, false
 	}

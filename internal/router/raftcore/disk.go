@@ -132,7 +132,7 @@ func (m *Member) startWrite(e *Effects) (again bool) {
 		w.bytes += len(entry.GetData())
 	}
 	for i := range w.Applied {
-		w.bytes += len(w.Applied[i].Step)
+		w.bytes += w.Applied[i].Step.Size()
 	}
 	for _, msg := range w.Snapshots { // the rows have moved on since raft asked for a snapshot
 		msg.Snapshot, _ = m.log.Snapshot()

@@ -85,7 +85,7 @@ type Input struct {
 	Text    string
 	Message *pb.Message
 	Epoch   uint64
-	Step    []byte
+	Step    Chunks
 	N       uint64
 }
 
@@ -144,7 +144,7 @@ type Save struct {
 
 // Applied is a complete, committed step of a core. If Step is nil, only the position changes.
 type Applied struct {
-	Step []byte
+	Step Chunks
 	At   Position
 	// Live is set if the core that proposed the step is still the leader. Otherwise the step, and the
 	// timestamp in it, may be of any age.

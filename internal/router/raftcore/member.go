@@ -18,8 +18,6 @@ type Config struct {
 	LogBytes int
 	// CacheBytes is how much of the applied log stays in memory; 0 means 4 MiB.
 	CacheBytes int
-	// ChunkBytes is the maximum size of a step's chunk in one entry; 0 means 1 MiB.
-	ChunkBytes int
 }
 
 // Member is the raft state machine of one router in a group.
@@ -58,7 +56,7 @@ type leadership struct {
 
 // New returns a member with the state on its volume.
 func New(cfg Config, s Stored) *Member {
-	cfg.ChunkBytes, cfg.CacheBytes = cmp.Or(cfg.ChunkBytes, maxChunkBytes), cmp.Or(cfg.CacheBytes, 4<<20)
+	cfg.CacheBytes = cmp.Or(cfg.CacheBytes, 4<<20)
 	m := &Member{cfg: cfg, incarnation: s.Incarnation, hasRows: s.Rows, epoch: s.Epoch, at: s.At, seen: s.Seen}
 	m.disk = disk{seen: s.Seen, applied: s.At.Index, freeBytes: math.MaxInt64}
 	if s.Seen[s.ID.Number()].ID == s.ID {
@@ -75,8 +73,8 @@ func (m *Member) initRaft(s *Stored) {
 	m.log = newLog(s, &m.at)
 	node, err := raft.NewRawNode(&raft.Config{
 		ID: uint64(m.incarnation.ID), ElectionTick: electionTicks, HeartbeatTick: 1, Storage: m.log, Applied: m.at.Index,
-		MaxSizePerMsg: maxChunkBytes, MaxInflightMsgs: 64, MaxInflightBytes: 16 * maxChunkBytes,
-		MaxCommittedSizePerReady: 16 * maxChunkBytes, AsyncStorageWrites: true,
+		MaxSizePerMsg: MaxChunkBytes, MaxInflightMsgs: 64, MaxInflightBytes: 16 * MaxChunkBytes,
+		MaxCommittedSizePerReady: 16 * MaxChunkBytes, AsyncStorageWrites: true,
 		CheckQuorum: true, PreVote: true, StepDownOnRemoval: true, DisableProposalForwarding: true, Logger: discardLogger{},
 	})
 	if err != nil {
@@ -228,7 +226,7 @@ func (m *Member) propose(in *Input) {
 		return
 	}
 	m.pendingSteps = append(m.pendingSteps, in.N)
-	for _, chunk := range splitStep(in.Step, m.cfg.ChunkBytes) {
+	for _, chunk := range in.Step {
 		_ = m.node.Propose(chunk) // fails only if leadership is lost, which ends the core in this Step
 	}
 }
@@ -316,7 +314,7 @@ func (m *Member) endLeadership(e *Effects) {
 // applyEntry queues a committed entry to be applied to the rows.
 func (m *Member) applyEntry(entry *pb.Entry) {
 	w := &m.disk.next
-	var step []byte
+	var step Chunks
 	switch {
 	case entry.GetType() != pb.EntryNormal:
 		m.at.Conf = m.node.ApplyConfChange(decodeConfChange(entry))

@@ -119,7 +119,6 @@ func TestReadIndexRoundIsNotShared(t *testing.T) {
 // A step of which only some chunks were replicated is never applied.
 func TestStepsAreAtomic(t *testing.T) {
 	w := newWorld(t)
-	w.cfg.ChunkBytes = 4
 	w.start(0, 1, 2)
 	w.settle()
 	first := w.leader()
@@ -127,7 +126,7 @@ func TestStepsAreAtomic(t *testing.T) {
 	// Only the first chunk of the next step reaches another member.
 	other := (first + 1) % Members
 	w.n++
-	w.step(first, Input{Kind: InPropose, Epoch: w.cores[first], Step: []byte("abcdefghij"), N: w.n})
+	w.step(first, Input{Kind: InPropose, Epoch: w.cores[first], Step: SplitStep([]byte("abcdefghij"), 4), N: w.n})
 	for n := range w.members {
 		for i := range w.inbox[n] {
 			if msg := w.inbox[n][i].msg; msg != nil && len(msg.GetEntries()) > 1 {

@@ -120,7 +120,7 @@ func (m *Member) queueSnapshot(msg *pb.Message) {
 // logLimit returns the size at which the log is compacted. On a small disk the log gets a quarter of the
 // free space, so that most of it is left to the rows.
 func (m *Member) logLimit() int {
-	return int(min(int64(m.cfg.LogBytes), m.disk.freeBytes/4+int64(m.log.bytesAfter(0))/4+maxChunkBytes))
+	return int(min(int64(m.cfg.LogBytes), m.disk.freeBytes/4+int64(m.log.bytesAfter(0))/4+MaxChunkBytes))
 }
 
 // compactLog shortens a log that is over its limit to half of it. It returns the first index that stays on

@@ -192,7 +192,7 @@ func (w *world) finishWrite(n int) {
 	}
 	for _, a := range job.Applied {
 		if a.Step != nil {
-			v.rows = append(v.rows, string(a.Step))
+			v.rows = append(v.rows, string(a.Step.Join(0)))
 		}
 		v.At = a.At
 	}
@@ -320,7 +320,7 @@ func (w *world) state() string {
 // write proposes a step, and reports whether it was committed.
 func (w *world) write(n int, step string) bool {
 	w.n++
-	w.step(n, Input{Kind: InPropose, Epoch: w.cores[n], Step: []byte(step), N: w.n})
+	w.step(n, Input{Kind: InPropose, Epoch: w.cores[n], Step: SplitStep([]byte(step), MaxChunkBytes), N: w.n})
 	w.settle()
 	return w.synced[n] == w.n
 }

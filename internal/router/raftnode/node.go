@@ -195,7 +195,8 @@ func (m *Member) sleep(d time.Duration) bool {
 
 // Propose appends a step of the core with this epoch to the log: a batch of the journal's rows.
 func (m *Member) Propose(epoch, n uint64, step []byte) {
-	m.postInput(nil, raftcore.Input{Kind: raftcore.InPropose, Epoch: epoch, N: n, Step: step})
+	chunks := raftcore.SplitStep(step, raftcore.MaxChunkBytes)
+	m.postInput(nil, raftcore.Input{Kind: raftcore.InPropose, Epoch: epoch, N: n, Step: chunks})
 }
 
 // ReadIndex requests a ReadIndex round, which confirms that this member still leads.

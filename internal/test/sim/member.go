@@ -56,7 +56,10 @@ type member struct {
 
 // memberConfig has limits so small that each step takes several entries, and that a short downtime needs
 // stubs or a snapshot.
-var memberConfig = raftcore.Config{LogBytes: 8000, CacheBytes: 1500, ChunkBytes: 5}
+var memberConfig = raftcore.Config{LogBytes: 8000, CacheBytes: 1500}
+
+// chunkBytes makes each step span two log entries.
+const chunkBytes = 5
 
 // probeTicks is the time between two probes for the watchdog.
 const probeTicks = 5
@@ -303,7 +306,8 @@ func (m *member) pumpCore() bool {
 		m.group.maxExpiryOffset = max(m.group.maxExpiryOffset, r.core.Vitals().Expiry-r.stepped)
 		m.proposal, r.inDoubt = uint64(len(m.group.proposals)+1), steps
 		m.group.proposals[m.proposal] = proposal{r, steps}
-		m.step(raftcore.Input{Kind: raftcore.InPropose, Epoch: m.epoch, N: m.proposal, Step: binary.LittleEndian.AppendUint64(nil, m.proposal)})
+		chunks := raftcore.SplitStep(binary.LittleEndian.AppendUint64(nil, m.proposal), chunkBytes)
+		m.step(raftcore.Input{Kind: raftcore.InPropose, Epoch: m.epoch, N: m.proposal, Step: chunks})
 	case len(r.answers) > 0:
 		a := r.answers[0]
 		r.answers = r.answers[1:]

@@ -138,7 +138,7 @@ func (m *member) replay(v *volume, job *diskJob) {
 		if v.disk.At = a.At; a.Step == nil {
 			continue
 		}
-		t, ok := m.group.proposals[binary.LittleEndian.Uint64(a.Step)]
+		t, ok := m.group.proposals[binary.LittleEndian.Uint64(a.Step.Join(0))]
 		if !ok {
 			panic(fmt.Sprintf("member %d applies what no core has made", m.n))
 		}

@@ -31,6 +31,7 @@ func longCommandFlags(s *settings) *flag.FlagSet {
 	s.reference = "store"
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
 	f.StringVar(&s.parties, "parties", "store", "`patterns` that select targets")
+	f.StringVar(&s.rows, "rows", "*", "`patterns` that select commands, such as EVAL,H*; PING is always included")
 	f.Float64Var(&s.rate, "rate", 1000, "SETs per second of the other clients")
 	f.IntVar(&s.keys, "members", 1_000_000, "size of the collections")
 	f.IntVar(&s.rounds, "rounds", 5, "measurements of each command, each on a new store")
@@ -46,24 +47,39 @@ type longCommandRow struct {
 	took, p50, p99, longest []float64
 }
 
+func (r longCommandRow) name() string { return strings.Fields(r.command)[0] }
+
+// longScript computes and writes its key for 10 s.
+const longScript = `EVAL "local function now() local t = redis.call('TIME') return t[1] + t[2] / 1e6 end ` +
+	`local stop = now() + 10 ` +
+	`repeat local t = {} for i = 1, 100 do t[i] = 'item' .. i end redis.call('INCR', KEYS[1]) until now() >= stop ` +
+	`return 1" 1 counter`
+
+// longCommandRows returns a warm-up, a baseline and the selected commands.
+func (s *settings) longCommandRows() []longCommandRow {
+	return slices.DeleteFunc([]longCommandRow{
+		{command: "PING"}, {command: "PING"}, {command: longScript}, {command: "HGETALL hash"}, {command: "SUNIONSTORE union set set"},
+		{command: fmt.Sprint("LTRIM list 0 ", s.keys/10)}, {command: "RENAME zset renamed"}, {command: "DEL hash renamed set union"},
+	}, func(r longCommandRow) bool { return r.name() != "PING" && !matchesAny(s.rows, r.name()) })
+}
+
+func (r longCommandRow) usesCollections() bool { return r.name() != "PING" && r.name() != "EVAL" }
+
 // measureLongCommands measures the latency of other clients during each long command, and for at least a
-// second after it.
+// second after a command on collections.
 func measureLongCommands(ctx context.Context, s *settings, kinds []targets.Kind, dir string) error {
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	defer w.Flush()
 	fmt.Fprintln(w, "party\tcommand\tits ms\tothers' p50 ms\tp99 ms\tlongest ms\tlowest … highest")
 	for _, k := range kinds {
-		rows := []longCommandRow{
-			{command: "PING"}, {command: "PING"}, {command: "HGETALL hash"}, {command: "SUNIONSTORE union set set"},
-			{command: fmt.Sprint("LTRIM list 0 ", s.keys/10)}, {command: "RENAME zset renamed"}, {command: "DEL hash renamed set union"},
-		}
+		rows := s.longCommandRows()
 		for range s.rounds {
 			if err := s.runLongCommands(ctx, rows, k, dir); err != nil {
 				return fmt.Errorf("%s: %w", k.Name, err)
 			}
 		}
 		for _, r := range rows[1:] { // the first is a warm-up
-			fmt.Fprintf(w, "%s\t%s\t%.0f\t%.1f\t%.1f\t%.1f\t%.1f … %.1f\n", k.Name, r.command, results.Median(r.took),
+			fmt.Fprintf(w, "%s\t%s\t%.0f\t%.1f\t%.1f\t%.1f\t%.1f … %.1f\n", k.Name, r.name(), results.Median(r.took),
 				results.Median(r.p50), results.Median(r.p99), results.Median(r.longest), slices.Min(r.longest), slices.Max(r.longest))
 		}
 	}
@@ -81,8 +97,10 @@ func (s *settings) runLongCommands(ctx context.Context, rows []longCommandRow, k
 	}
 	rdb := redis.NewClient(&redis.Options{Addr: target.Addr.String(), ReadTimeout: time.Minute})
 	defer func() { err = errors.Join(err, rdb.Close(), target.Stop()) }()
-	if err := cmp.Or(fillMembers(ctx, rdb, s.keys, true), resizeList(ctx, rdb, s.keys)); err != nil {
-		return err
+	if slices.ContainsFunc(rows, longCommandRow.usesCollections) {
+		if err := cmp.Or(fillMembers(ctx, rdb, s.keys, true), resizeList(ctx, rdb, s.keys)); err != nil {
+			return err
+		}
 	}
 	ms := func(d time.Duration) float64 { return d.Seconds() * 1000 }
 	for i := range rows {
@@ -94,13 +112,17 @@ func (s *settings) runLongCommands(ctx context.Context, rows []longCommandRow, k
 			began := time.Now()
 			err := sendAndDiscard(target.Addr.String(), r.command)
 			took = time.Since(began)
-			time.AfterFunc(max(time.Second, time.Duration(s.seconds*float64(time.Second))-took), func() { ended.Store(true) })
+			rest := time.Duration(s.seconds*float64(time.Second)) - took
+			if r.usesCollections() {
+				rest = max(rest, time.Second)
+			}
+			time.AfterFunc(rest, func() { ended.Store(true) })
 			failure <- err
 		})
 		work := load.Work{Command: "SET", Keys: 1000, Value: s.value, Depth: 1}
 		o, err := load.Run(load.Plan{Addr: target.Addr, Connections: s.connections, Work: work, For: time.Hour, Rate: s.rate, Enough: ended.Load})
 		if err = cmp.Or(err, <-failure); err != nil {
-			return fmt.Errorf("%s: %w", r.command, err)
+			return fmt.Errorf("%s: %w", r.name(), err)
 		}
 		r.took, r.p50 = append(r.took, ms(took)), append(r.p50, ms(o.Quantile(0.5)))
 		r.p99, r.longest = append(r.p99, ms(o.Quantile(0.99))), append(r.longest, ms(o.Quantile(1)))

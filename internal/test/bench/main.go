@@ -68,7 +68,7 @@ Without a command, bench compares the throughput of the store and Redis. Data is
   shapes    what applications do: scripts, transactions, queues and locks, with one router and three
   collections
             commands on lists, hashes and sorted sets of several sizes, as a share of SET
-  long      latency of other clients during HGETALL, SUNIONSTORE, LTRIM and DEL of a million members
+  long      latency of other clients during a script of 10 s, and commands on a million members
   latency   latency at a fixed request rate
   tls       GET throughput over TLS
   much      restart time and read throughput with a large data set

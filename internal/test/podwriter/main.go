@@ -80,7 +80,7 @@ func main() {
 	log.Fatal(http.ListenAndServe(":8080", nil))
 }
 
-// newSentinelClient has the settings that docs/connecting.md recommends.
+// newSentinelClient has the settings that docs/examples/go-redis.go.txt recommends.
 func newSentinelClient(addresses []string, service *redis.Options) *redis.Client {
 	dial := (&net.Dialer{Timeout: timeout}).DialContext
 	if service.TLSConfig != nil {

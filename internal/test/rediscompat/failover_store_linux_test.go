@@ -92,8 +92,6 @@ var (
 // installExamples writes the programs of testdata/failover to the site's directory, with the examples of the
 // manual in them.
 func (s *site) installExamples(t *testing.T) {
-	manual, err := os.ReadFile("../../../docs/connecting.md")
-	check(t, err)
 	files, err := filepath.Glob("testdata/failover/*")
 	check(t, err)
 	for _, file := range files {
@@ -101,21 +99,34 @@ func (s *site) installExamples(t *testing.T) {
 		check(t, err)
 		program := exampleComment.ReplaceAllStringFunc(string(text), func(comment string) string {
 			m := exampleComment.FindStringSubmatch(comment)
-			block := regexp.MustCompile("(?ms)^#+ " + m[2] + "\n.*?^```\\w+\n(.*?)^```").FindSubmatch(manual)
-			if block == nil {
-				t.Fatalf("docs/connecting.md has no example under the heading %q", m[2])
-			}
+			code := readExample(t, m[2])
 			if s.password == "" {
-				block[1] = tlsLine.ReplaceAll(block[1], nil)
+				code = tlsLine.ReplaceAll(code, nil)
 			}
 			var indented strings.Builder
-			for line := range strings.Lines(string(block[1])) {
+			for line := range strings.Lines(string(code)) {
 				indented.WriteString(m[1] + line)
 			}
 			return indented.String()
 		})
 		check(t, os.WriteFile(filepath.Join(s.dir, filepath.Base(file)), []byte(program), 0o644))
 	}
+}
+
+// readExample returns a file of docs/examples, or else the code under that heading of docs/connecting.md.
+func readExample(t *testing.T, name string) []byte {
+	if strings.HasPrefix(name, "docs/examples/") {
+		code, err := os.ReadFile("../../../" + name)
+		check(t, err)
+		return code
+	}
+	manual, err := os.ReadFile("../../../docs/connecting.md")
+	check(t, err)
+	block := regexp.MustCompile("(?ms)^#+ " + name + "\n.*?^```\\w+\n(.*?)^```").FindSubmatch(manual)
+	if block == nil {
+		t.Fatalf("docs/connecting.md has no example under the heading %q", name)
+	}
+	return block[1]
 }
 
 // buildGoClients compiles the installed Go program with the libraries of this module.

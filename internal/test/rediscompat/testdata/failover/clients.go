@@ -1,6 +1,5 @@
 // Command clients increments a counter with the Go library that its argument names, and prints each
-// acknowledged value. The test replaces each "example" comment with the code under that heading of
-// docs/connecting.md.
+// acknowledged value. The test replaces each "example" comment with the code of the manual that it names.
 package main
 
 import (
@@ -42,16 +41,16 @@ func main() {
 func connect() (increment func() (int64, error)) {
 	switch name {
 	case "go-redis":
-		// example: go-redis
+		// example: docs/examples/go-redis.go.txt
 		return withGoRedis(client)
 	case "go-redis-cluster":
 		// example: go-redis with Cluster
 		return withGoRedis(client)
 	case "rueidis":
-		// example: rueidis
+		// example: docs/examples/rueidis.go.txt
 		return withRueidis(client, err)
 	default:
-		// example: rueidis with Cluster
+		// example: docs/examples/rueidis-cluster.go.txt
 		if err == nil && client.Mode() != rueidis.ClientModeCluster {
 			log.Fatal("the client's mode is ", client.Mode())
 		}

@@ -1,6 +1,6 @@
 <?php
 // Increments a counter with the library that the argument names, and prints each acknowledged value.
-// The test replaces each "example" comment with the code under that heading of docs/connecting.md.
+// The test replaces each "example" comment with the code of the manual that it names.
 declare(strict_types=1);
 
 function connect(string $name, ?string $password): object
@@ -10,16 +10,16 @@ function connect(string $name, ?string $password): object
     }
     switch ($name) {
         case 'phpredis':
-            // example: phpredis
+            // example: docs/examples/phpredis.php
             return $client;
         case 'predis':
-            // example: Predis
+            // example: docs/examples/predis.php
             return $client;
         case 'phpredis-cluster':
-            // example: phpredis with Cluster
+            // example: docs/examples/phpredis-cluster.php
             return $client;
         default:
-            // example: Predis with Cluster
+            // example: docs/examples/predis-cluster.php
             return $client;
     }
 }

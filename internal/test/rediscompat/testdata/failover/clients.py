@@ -1,5 +1,5 @@
 # Increments a counter with the library that the argument names, and prints each acknowledged value.
-# The test replaces each "example" comment with the code under that heading of docs/connecting.md.
+# The test replaces each "example" comment with the code of the manual that it names.
 import os
 import socket
 import ssl
@@ -28,7 +28,7 @@ def with_kombu() -> Callable[[], int]:
     """The counter is the length of a queue."""
     import kombu
 
-    # example: Celery and kombu
+    # example: docs/examples/celery.py
     connection = kombu.Connection(url, transport_options=options, ssl=settings.get("broker_use_ssl"))
     queue = connection.SimpleQueue(name)
 

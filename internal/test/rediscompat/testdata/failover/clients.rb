@@ -1,10 +1,10 @@
 # Increments a counter with redis-rb, and prints each acknowledged value.
-# The test replaces the "example" comment with the code under that heading of docs/connecting.md.
+# The test replaces the "example" comment with the code of the manual that it names.
 require "redis"
 
 $stdout.sync = true
 password = ENV["PASSWORD"]
-# example: redis-rb
+# example: docs/examples/redis-rb.rb
 loop do
   begin
     puts "counter #{client.incr(ARGV[0])}"

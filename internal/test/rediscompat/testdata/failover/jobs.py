@@ -1,5 +1,5 @@
 # A Celery worker, or a producer that enqueues numbered jobs and prints each acknowledged number.
-# The test replaces the "example" comment with the code under that heading of docs/connecting.md.
+# The test replaces the "example" comment with the code of the manual that it names.
 import itertools
 import os
 import socket
@@ -12,7 +12,7 @@ import redis
 from celery import Celery
 
 password: str = os.environ.get("PASSWORD", "")
-# example: Celery and kombu
+# example: docs/examples/celery.py
 app: Celery = Celery("jobs")
 app.conf.update(settings, worker_redirect_stdouts=False)
 

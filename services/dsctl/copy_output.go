@@ -141,6 +141,7 @@ func printPlan(out io.Writer, p *migrate.Plan) {
 		fmt.Fprintf(w, "to copy\t%s, %s\n", migrate.CountKeys(p.Keys), formatSize(p.Bytes))
 		fmt.Fprintf(w, "capacity\t%s\n", capacity)
 	})
+	printLines(out, "note: ", p.Caveats)
 	printLines(out, "warning: ", p.Warnings)
 	if len(p.Problems) > 0 {
 		printLines(out, "problem: ", p.Problems)

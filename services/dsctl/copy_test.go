@@ -57,6 +57,7 @@ func TestCopyCommand(t *testing.T) {
 			{from + " --from-insecure", exitFailed, "rediss://"},
 			{from + " --check", exitOK, "hash: 1, stream: 1, string: 1"},
 			{from + " --check --strings-only", exitOK, "the source can be copied"},
+			{from + " --check --scan", exitOK, "note: Redis does not report changes of consumer groups"},
 			{from + " --check --scan", exitOK, "scanning the source, because --scan is set"},
 			{from + " --verify-only --strings-only", exitNo, `1 key missing in the store: "k"`},
 			{from + " --strings-only --verify", exitOK, "all strings copied: 1 key\nnot compared: 1 key of type hash"},

@@ -28,6 +28,7 @@ type Plan struct {
 	Fullest  *int64   `json:"fullest"`
 	LeftOut  Groups   `json:"left-out"`
 	Warnings []string `json:"warnings"`
+	Caveats  []string `json:"caveats"`  // limits of the method, for this source
 	Problems []string `json:"problems"` // any one of them prevents the copy
 }
 
@@ -67,6 +68,7 @@ func (m *Migration) Check(ctx context.Context) (*Plan, error) {
 		return nil, err
 	}
 	slices.Sort(p.Problems)
+	p.Caveats = p.listCaveats()
 	return p, m.checkCapacity(t, p, overwritten)
 }
 

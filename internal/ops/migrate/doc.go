@@ -45,6 +45,26 @@
 // long as it takes to serialize it; withholding all expiries until the cutover, with which a crash of the
 // copy would leave keys that never expire.
 //
+// # Costs and special cases
+//
+// caveats.go has the limits that Check reports to the operator. These need no action:
+//
+//   - A large collection is loaded into a temporary key, as in a restore, and replaces the store's key in
+//     one step.
+//   - If a key that the store cannot hold appears after the check, it is skipped and reported, and the copy
+//     continues.
+//   - With replication, the initial copy of small keys takes about twice as much of the store's CPU time as
+//     with scanning.
+//   - dsctl reads the stream as fast as it arrives, however slow the store is. The source buffers it only
+//     while it sends the snapshot. If client-output-buffer-limit for replicas is too low for that, dsctl
+//     gives up after three attempts, and scans.
+//   - SWAPDB, resharding, and an outage of the store of more than ten minutes each cause a new snapshot.
+//   - If the store refuses a command, or the command reads a key that a client of the store has changed,
+//     dsctl names its key. It copies that key at the cutover instead. The cutover also copies the result of
+//     a SORT … STORE with a BY or GET pattern again.
+//   - If the store has restarted or failed over during the copy, the cutover also scans it, and reports the
+//     copied keys that it lacks. It cannot tell whether they were lost or deleted by clients.
+//
 // # Longer tests
 //
 // The tests copy from a live redis-server under random writes and faults, and from a Redis Cluster 20 ms

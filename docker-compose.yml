@@ -23,7 +23,7 @@ x-server: &server
     args: &args
       GO_IMAGE: "${GO_IMAGE:-golang:1.26-bookworm}"
       GOPROXY: "${GOPROXY:-}"
-  mem_limit: 1g
+  mem_limit: "${DS_SERVER_MEMORY:-1g}"
   healthcheck: &health
     test: ["CMD", "/throttle", "${DS_HEALTH_INTERVAL:-5m}", "/server", "healthcheck"]
     interval: 2s # until the first success; then /throttle waits, because every check starts a process
@@ -49,6 +49,7 @@ services:
       - DS_AWAY_AFTER
       - DS_BUFFER_CAP
       - DS_BUSY_REPLY_THRESHOLD
+      - DS_CLIENTS
       - DS_CLUSTER
       - DS_DATABASES
       - DS_DEADLINE

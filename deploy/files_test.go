@@ -60,3 +60,13 @@ func TestUnitsRestartWithDelay(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryMemoryLimitHasAVariable(t *testing.T) {
+	for _, file := range []string{"../docker-compose.yml", "three-routers.yml", "fourth-server.yml"} {
+		for line := range strings.Lines(read(t, file)) {
+			if strings.Contains(line, "mem_limit:") && !strings.Contains(line, "_MEMORY:-") {
+				t.Errorf("%s has a fixed limit: %s", file, line)
+			}
+		}
+	}
+}

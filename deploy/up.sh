@@ -56,10 +56,19 @@ echo ' done'
 
 # Check whether the router accepts a client without a password.
 address=$(deploy/compose port router 6379)
-exec 3<>"/dev/tcp/$(sed 's/^0\.0\.0\.0:/127.0.0.1:/; s,:,/,' <<<"$address")"
-printf 'PING\r\n' >&3
-read -r -t 10 greeting <&3
+greeting=$({
+	exec 3<>"/dev/tcp/$(sed 's/^0\.0\.0\.0:/127.0.0.1:/; s,:,/,' <<<"$address")" &&
+		printf 'PING\r\n' >&3 && read -r -t 10 reply <&3 && echo "$reply"
+} 2>/dev/null) || true
 case $greeting,$address in
+,*)
+	if deploy/compose config | grep -E 'DS_CLIENTS: .?127\.' >/dev/null; then
+		printf '\nThe store is running. DS_CLIENTS closes its plaintext port, so connect with TLS.\n'
+		exit 0
+	fi
+	echo "the store is running, but does not reply on $address" >&2
+	exit 1
+	;;
 -NOAUTH*) printf '\nA password is required: run export REDISCLI_AUTH=... first.\n' ;;
 *,127.*) ;;
 *) printf '\nNO PASSWORD: anyone who can reach %s can read and modify all data. Set DS_REQUIREPASS in .env and run make up again.\n' "$address" ;;

@@ -27,7 +27,7 @@ func TestComposePassesSettingsOn(t *testing.T) {
 			t.Errorf("deploy/three-routers.yml does not pass on %s", name)
 		}
 	}
-	fixed := []string{"DS_SERVERS", "DS_CLIENTS", "DS_OPS", "DS_DATA", "DS_SECRET_FILE", "DS_REQUIREPASS_FILE", "DS_ROUTER", "DS_NUMBER", "DS_ZONE", "DS_ZONE_FILE", "DS_ROUTERS", "DS_MEMBER"}
+	fixed := []string{"DS_SERVERS", "DS_OPS", "DS_DATA", "DS_SECRET_FILE", "DS_REQUIREPASS_FILE", "DS_ROUTER", "DS_NUMBER", "DS_ZONE", "DS_ZONE_FILE", "DS_ROUTERS", "DS_MEMBER"}
 	for _, c := range []struct {
 		flags   any
 		list    string // matches a variable in docker-compose.yml

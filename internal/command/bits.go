@@ -123,11 +123,12 @@ func (a *Args) bitRange(value []byte) (from, to int64) {
 	return min(from, length) * unit, (min(to, length-1) + 1) * unit
 }
 
-func bitCount(r *Record, a *Args, _ *Env) Reply {
+func bitCount(r *Record, a *Args, e *Env) Reply {
 	if !r.Live || a.DeferredError != "" {
 		return r.replyDeferredError(a, 0)
 	}
 	from, to := a.bitRange(r.Value)
+	e.countScan(int(max(0, to-from) / 8))
 	if a.inverted() {
 		to = from
 	}
@@ -179,12 +180,13 @@ func bitposArgs(_ *Command, argv [][]byte, a *Args) string {
 	return ""
 }
 
-func bitPos(r *Record, a *Args, _ *Env) Reply {
+func bitPos(r *Record, a *Args, e *Env) Reply {
 	bit := int64(a.Value[0] - '0')
 	if !r.Live || a.DeferredError != "" {
 		return r.replyDeferredError(a, -bit)
 	}
 	from, to := a.bitRange(r.Value)
+	e.countScan(int(max(0, to-from) / 8))
 	if from >= to {
 		return r.replyInt(-1)
 	}
@@ -234,6 +236,7 @@ func bitOp(rs []*Record, as []Args, e *Env) Reply {
 	var reply Reply
 	longest := 0
 	for _, r := range from {
+		e.countScan(r.Length)
 		seen := r.replyInt(0)
 		reply.Hits, reply.Misses = reply.Hits+seen.Hits, reply.Misses+seen.Misses
 		if r.Type != kv.TypeString {

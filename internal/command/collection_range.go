@@ -70,20 +70,20 @@ func (r *Record) replyRange(c *tree.Collection, span Range, e *Env) Reply {
 	if e.MayStream && c.Paged() && c.EstimateBytes(span.Tree, n) > int64(e.Trees.Cache.StreamBytes) {
 		return r.lookedUp(Reply{Kind: span.Kind, N: int64(n), Stream: &Stream{span, bytes.Clone(r.Value)}})
 	}
-	reply := span.Read(c, 0, n, maxReplyBytes)
-	if reply.tooLong() {
+	reply := span.Read(c, 0, n, e.tooLong)
+	if e.tooLong(len(reply.Bytes)) {
 		return errorReply(ErrReplyTooLarge)
 	}
 	return r.lookedUp(reply)
 }
 
 // Read returns the elements for up to count items of the range, after skipping some. It stops early once the
-// reply exceeds maxBytes.
-func (s *Range) Read(c *tree.Collection, skip, count, maxBytes int) Reply {
+// reply is full.
+func (s *Range) Read(c *tree.Collection, skip, count int, full func(bytes int) bool) Reply {
 	reply := Reply{Kind: s.Kind}
 	count = min(count, s.To-s.From-skip)
 	if s.Rows != nil {
-		return readRows(s.Rows(c, s.From+skip, s.From+skip+count), maxBytes)
+		return readRows(s.Rows(c, s.From+skip, s.From+skip+count), full)
 	}
 	items := c.Items(s.Tree, s.From+skip, s.From+skip+count)
 	if s.Backward {
@@ -96,21 +96,21 @@ func (s *Range) Read(c *tree.Collection, skip, count, maxBytes int) Reply {
 		items = slices.Values(all[s.From+skip:][:count])
 	}
 	for it := range items {
-		if s.Add(&reply, it); len(reply.Bytes) > maxBytes {
+		if s.Add(&reply, it); full(len(reply.Bytes)) {
 			break
 		}
 	}
 	return reply
 }
 
-func readRows(rows iter.Seq[[][]byte], maxBytes int) Reply {
+func readRows(rows iter.Seq[[][]byte], full func(bytes int) bool) Reply {
 	reply, row := Reply{Kind: Array}, Reply{}
 	for words := range rows {
 		row = Reply{Kind: Array, Bytes: row.Bytes[:0]}
 		for _, w := range words {
 			row.addBulk(w)
 		}
-		if reply.add(row); len(reply.Bytes) > maxBytes {
+		if reply.add(row); full(len(reply.Bytes)) {
 			break
 		}
 	}

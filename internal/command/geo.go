@@ -99,7 +99,7 @@ func describePoints(describe func(geo.Point) Reply, absent Kind) func(*tree.Coll
 				element = describe(p)
 			}
 			e.Trees.Charge(formatWork)
-			if reply.add(element); reply.tooLong() {
+			if reply.add(element); e.tooLong(len(reply.Bytes)) {
 				return errorReply(ErrReplyTooLarge)
 			}
 		}

@@ -57,9 +57,9 @@ func (q *geoQuery) run(index, destination *Record, args [][]byte, e *Env) Reply 
 	reply := Reply{Kind: Array}
 	text := q.visitResults(c, e, func(match *sortItem) bool {
 		reply.add(q.describe(match, e))
-		return !reply.tooLong()
+		return !e.tooLong(len(reply.Bytes))
 	})
-	if reply.tooLong() {
+	if e.tooLong(len(reply.Bytes)) {
 		text = ErrReplyTooLarge
 	}
 	if text != "" {

@@ -216,7 +216,7 @@ func (h *hash) getAndExpire(args [][]byte, at int64) Reply {
 			reply.add(Reply{Kind: Nil})
 			continue
 		}
-		if reply.addBulk(f.value); reply.tooLong() {
+		if reply.addBulk(f.value); h.e.tooLong(len(reply.Bytes)) {
 			return errorReply(ErrReplyTooLarge)
 		}
 		if at != keepExpiry && (at != 0 || f.expiry != 0) {

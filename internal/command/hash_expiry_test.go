@@ -99,11 +99,11 @@ func TestSlicesOfHashWithExpiredFields(t *testing.T) {
 	c := e.Trees.OpenSnapshot(stream.Record)
 	var got []byte
 	for skip := 0; skip < stream.To; skip += 7 {
-		stream.Read(c, skip, 3, maxReplyBytes)
-		got = append(got, stream.Read(c, skip, 7, maxReplyBytes).Bytes...)
+		stream.Read(c, skip, 3, new(Env).tooLong)
+		got = append(got, stream.Read(c, skip, 7, new(Env).tooLong).Bytes...)
 	}
 	text := formatAggregate(Reply{Kind: Array, N: 150, Bytes: got})
-	if whole := stream.Read(c, 0, 99, maxReplyBytes); string(got) != string(whole.Bytes) || strings.Count(text, " v 20") != 50 || r.SawExpired != 10 {
+	if whole := stream.Read(c, 0, 99, new(Env).tooLong); string(got) != string(whole.Bytes) || strings.Count(text, " v 20") != 50 || r.SawExpired != 10 {
 		t.Errorf("the slices are %s, and the command saw the expiry %d", text, r.SawExpired)
 	}
 }

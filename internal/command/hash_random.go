@@ -27,7 +27,7 @@ func hrandField(r *Record, args [][]byte, e *Env) Reply {
 		all.Kind, all.Add = Pairs, addFieldAndValue
 	}
 	if count < int64(all.To) {
-		return r.lookedUp(replyItems(all.Kind, h.randomItems(all.To, count), all.Add))
+		return r.lookedUp(e.replyItems(all.Kind, h.randomItems(all.To, count), all.Add))
 	}
 	return r.replyRange(h.c, all, e)
 }

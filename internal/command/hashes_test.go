@@ -95,7 +95,7 @@ func TestHugeRandomCountIsRefusedAtOnce(t *testing.T) {
 		runtime.ReadMemStats(&before)
 		s.expectReplies(name + " " + name + " -9223372036854770000 → " + ErrReplyTooLarge)
 		s.expectReplies(name + " none -9223372036854770000 → []")
-		if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > maxReplyBytes/2 {
+		if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 32<<20 {
 			t.Errorf("%s allocated %d bytes", name, after.TotalAlloc-before.TotalAlloc)
 		}
 	}

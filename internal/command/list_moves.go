@@ -33,7 +33,7 @@ func popElements(r *Record, a *Args, e *Env) Reply {
 	if c == nil {
 		return wrongType
 	}
-	return withKey(a, listEnd(a.Flags&fromLast != 0).popMany(r, c, a.M))
+	return withKey(a, listEnd(a.Flags&fromLast != 0).popMany(r, c, a.M, e))
 }
 
 func registerMove(c Command) *Command {

@@ -91,11 +91,11 @@ func (end listEnd) pop(c *tree.Collection) []byte {
 }
 
 // popMany removes up to count elements from the record's list c, and returns them as an array.
-func (end listEnd) popMany(r *Record, c *tree.Collection, count int64) Reply {
+func (end listEnd) popMany(r *Record, c *tree.Collection, count int64, e *Env) Reply {
 	from, to := end.ranks(c, 0, int(min(count, int64(c.Len(0)))))
 	span := Range{Kind: Array, From: from, To: to, Backward: end == right, Add: addElement}
-	reply := span.Read(c, 0, to-from, maxReplyBytes)
-	if reply.tooLong() {
+	reply := span.Read(c, 0, to-from, e.tooLong)
+	if e.tooLong(len(reply.Bytes)) {
 		return errorReply(ErrReplyTooLarge)
 	}
 	c.Remove(0, from, to-from)
@@ -147,7 +147,7 @@ func popCommand(end listEnd) func(*Record, [][]byte, *Env) Reply {
 		case !r.Live:
 			return Reply{Kind: Nil}
 		case len(args) == 1:
-			return end.popMany(r, c, count)
+			return end.popMany(r, c, count, e)
 		}
 		element := end.pop(c)
 		r.save(c, end.popEvent())
@@ -379,9 +379,9 @@ func lpos(r *Record, args [][]byte, e *Env) Reply {
 			return false
 		}
 		reply.add(intReply(int64(rank)))
-		return reply.N != o.count && !reply.tooLong()
+		return reply.N != o.count && !e.tooLong(len(reply.Bytes))
 	})
-	if reply.tooLong() {
+	if e.tooLong(len(reply.Bytes)) {
 		return errorReply(ErrReplyTooLarge)
 	}
 	return r.lookedUp(reply)

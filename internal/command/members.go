@@ -81,10 +81,10 @@ func isMember(c *tree.Collection, args [][]byte, _ *Env) Reply {
 func addMember(reply *Reply, item tree.Item) { reply.addBulk(memberOf(item.Key)) }
 
 // replyItems returns an aggregate reply of the items, or an error if that is too long.
-func replyItems(kind Kind, items iter.Seq[tree.Item], add func(*Reply, tree.Item)) Reply {
+func (e *Env) replyItems(kind Kind, items iter.Seq[tree.Item], add func(*Reply, tree.Item)) Reply {
 	reply := Reply{Kind: kind}
 	for item := range items {
-		if add(&reply, item); reply.tooLong() {
+		if add(&reply, item); e.tooLong(len(reply.Bytes)) {
 			return errorReply(ErrReplyTooLarge)
 		}
 	}
@@ -173,7 +173,7 @@ func parseRandomArgs(args [][]byte, option string) (count int64, with bool, text
 
 // repeatsTooOften reports whether count asks for more repeated items of c than any reply can hold.
 func repeatsTooOften(c *tree.Collection, count int64) bool {
-	return -count > maxReplyBytes/replyHeaderSize && c.Len(0) > 0
+	return -count > MaxReplyBytes/replyHeaderSize && c.Len(0) > 0
 }
 
 // randomItems yields count distinct random items of tree 0, or all if there are fewer. If count is negative,

@@ -114,7 +114,7 @@ func (s *pagedKeyspace) do(words ...string) (reply, events string) {
 		reader.Begin()
 		events = ""
 		switch completed := tree.Run(func() {
-			e := &Env{Now: s.now, MaxValue: 1000, Trees: reader, Seed: s.seed, Finder: s}
+			e := &Env{Now: s.now, MaxValue: 1000, Trees: reader, Seed: s.seed, Txn: s}
 			reply = formatAggregate(c.Do(rs, as, e, func(_ int, ch Change) {
 				for _, event := range ch.Events(nil) {
 					events += " " + event.Name
@@ -299,3 +299,6 @@ func (s *pagedKeyspace) listItems(key string) (items []string) {
 	}
 	return items
 }
+
+// ReserveReply implements Txn.
+func (*pagedKeyspace) ReserveReply(int) {}

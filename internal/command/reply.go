@@ -55,12 +55,25 @@ func (r Reply) withLookups(from Reply) Reply {
 // addBulk appends a copy of b to an aggregate reply.
 func (r *Reply) addBulk(b []byte) { r.add(Reply{Kind: Bulk, Bytes: b}) }
 
-// maxReplyBytes limits an aggregate reply that is not streamed.
-const maxReplyBytes = 64 << 20
+// MaxReplyBytes limits an aggregate reply that is not streamed, however much memory the router has.
+const MaxReplyBytes = 1 << 30
 
-// tooLong reports whether an aggregate reply has exceeded its limit. The handler then returns
-// ErrReplyTooLarge, and must not have changed a record.
-func (r *Reply) tooLong() bool { return len(r.Bytes) > maxReplyBytes }
+// smallReplyBytes is the length up to which a reply needs no reservation.
+const smallReplyBytes = 1 << 20
+
+// tooLong reports whether a reply that has grown to this length exceeds its limit. The handler then returns
+// ErrReplyTooLarge, and must not have changed a record. Otherwise it gets the memory for the reply, which may
+// suspend or abort the run.
+func (e *Env) tooLong(bytes int) bool {
+	switch {
+	case bytes <= smallReplyBytes || bytes > MaxReplyBytes:
+	case e.Txn != nil:
+		e.Txn.ReserveReply(bytes)
+	default:
+		e.Trees.RequireLongRun() // which makes the command a transaction
+	}
+	return bytes > MaxReplyBytes
+}
 
 // IsAggregate reports whether a reply of this kind consists of other replies.
 func (k Kind) IsAggregate() bool {

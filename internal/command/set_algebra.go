@@ -49,7 +49,7 @@ func withSets(rs []*Record, e *Env, use func(sets []*tree.Collection) Reply) Rep
 func listCombined(combine setOperation) func([]*Record, [][]byte, *Env) Reply {
 	return func(rs []*Record, _ [][]byte, e *Env) Reply {
 		return withSets(rs, e, func(sets []*tree.Collection) Reply {
-			return sortIntegers(replyItems(Members, combine(sets), addMember))
+			return sortIntegers(e.replyItems(Members, combine(sets), addMember))
 		})
 	}
 }

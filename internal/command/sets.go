@@ -81,7 +81,7 @@ func spop(r *Record, args [][]byte, e *Env) Reply {
 		return wrongType
 	}
 	n, seed := c.Len(0), e.Seed
-	reply := replyItems(Members, randomItems(c, count, e), addMember)
+	reply := e.replyItems(Members, randomItems(c, count, e), addMember)
 	switch {
 	case reply.Kind == Error:
 		return reply
@@ -112,7 +112,7 @@ func smembers(r *Record, _ [][]byte, e *Env) Reply {
 	case c == nil:
 		return r.lookedUp(wrongType)
 	case isIntset(c):
-		return r.lookedUp(replyItems(Members, sortedIntegers(c), addMember))
+		return r.lookedUp(e.replyItems(Members, sortedIntegers(c), addMember))
 	}
 	return r.replyRange(c, Range{Kind: Members, To: c.Len(0), Add: addMember}, e)
 }
@@ -143,7 +143,7 @@ func srandMember(r *Record, args [][]byte, e *Env) Reply {
 	if repeatsTooOften(c, count) {
 		return r.lookedUp(errorReply(ErrReplyTooLarge))
 	}
-	reply := replyItems(Array, randomItems(c, count, e), addMember)
+	reply := e.replyItems(Array, randomItems(c, count, e), addMember)
 	if count >= int64(c.Len(0)) {
 		reply = sortIntegers(reply)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
-// SORT and SORT_RO. The keys that their patterns name are found and locked as a script's are: see Env.Finder.
+// SORT and SORT_RO. The keys that their patterns name are found and locked as a script's are: see Txn.Find.
 var (
 	_ = registerOnKeys(Command{Name: "sort", Differs: sortNote, MinArgsForValue: 2, FindsKeys: sortFindsKeys}, sortCommand(true))
 	_ = registerOnKeys(Command{Name: "sort_ro", Differs: sortNote, MinArgsForValue: 2, FindsKeys: sortFindsKeys}, sortCommand(false))
@@ -20,13 +20,6 @@ var (
 const sortNote = "ALPHA compares bytes, as Redis does in the C locale. See [Sorting](collections.md#sorting) for the limits."
 
 const errSortWeight = "ERR One or more scores can't be converted into double"
-
-// KeyFinder gives a command the keys that it derives from values, in the database of its first key.
-type KeyFinder interface {
-	// Find returns a key's record, for reading. It is valid until the next call. If the key is not locked
-	// yet, Find returns nil. The results of the run are then discarded, and it is repeated with the lock.
-	Find(key []byte) *Record
-}
 
 // sortRun is one execution of SORT.
 type sortRun struct {
@@ -77,7 +70,7 @@ func (s *sortRun) list() Reply {
 		} else {
 			reply.add(Reply{Kind: Nil})
 		}
-		if reply.tooLong() {
+		if s.e.tooLong(len(reply.Bytes)) {
 			s.failure = ErrReplyTooLarge
 		}
 	})
@@ -224,7 +217,7 @@ func (s *sortRun) lookUp(p *keyPattern, element []byte) (value []byte, found boo
 	}
 	key := slices.Concat(p.prefix, element, p.suffix)
 	s.e.Trees.Charge(16 + len(key)/32)
-	r := s.e.Finder.Find(key)
+	r := s.e.Txn.Find(key)
 	if r == nil {
 		s.lacksKeys = true
 		return nil, false

@@ -194,7 +194,7 @@ func zcombine(operation zsetOperation) func([]*Record, [][]byte, *Env) Reply {
 		size := 0 // of the reply, at least
 		for key, score := range q.run {
 			items = append(items, tree.Item{Key: scoredKey(score, memberOf(key))})
-			if size += replyHeaderSize + len(memberOf(key)); size > maxReplyBytes {
+			if size += replyHeaderSize + len(memberOf(key)); e.tooLong(size) {
 				return errorReply(ErrReplyTooLarge)
 			}
 		}
@@ -202,7 +202,7 @@ func zcombine(operation zsetOperation) func([]*Record, [][]byte, *Env) Reply {
 		reply := newMemberList(q.withScores)
 		for _, it := range items {
 			e.Trees.Charge(2 + len(it.Key)/128)
-			if addScoredItem(&reply, it); reply.tooLong() {
+			if addScoredItem(&reply, it); e.tooLong(len(reply.Bytes)) {
 				return errorReply(ErrReplyTooLarge)
 			}
 		}

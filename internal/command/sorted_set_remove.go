@@ -80,7 +80,7 @@ func popScored(r *Record, highest bool, count int64, e *Env, reply Reply, add fu
 		from, to, walk, event = n-to, n, c.Backward, "zpopmax"
 	}
 	for it := range walk(byScore, from, to) {
-		if add(&reply, it.Key[scoreSize:], it.Key); reply.tooLong() {
+		if add(&reply, it.Key[scoreSize:], it.Key); e.tooLong(len(reply.Bytes)) {
 			return errorReply(ErrReplyTooLarge)
 		}
 	}

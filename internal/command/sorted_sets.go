@@ -231,7 +231,7 @@ func zrandmember(r *Record, args [][]byte, e *Env) Reply {
 		if repeatsTooOften(c, count) {
 			return errorReply(ErrReplyTooLarge)
 		}
-		return replyItems(newMemberList(withScores).Kind, randomItems(c, count, e), func(reply *Reply, it tree.Item) {
+		return e.replyItems(newMemberList(withScores).Kind, randomItems(c, count, e), func(reply *Reply, it tree.Item) {
 			reply.addScored(memberOf(it.Key), it.Value)
 		})
 	})

@@ -121,7 +121,7 @@ func xclaim(r *Record, args [][]byte, e *Env) Reply {
 		case !pending && c.force:
 			c.take(&g, pendingEntry{id: id, deliveries: 1}, entry)
 		}
-		if c.claimed.tooLong() {
+		if e.tooLong(len(c.claimed.Bytes)) {
 			return errorReply(ErrReplyTooLarge)
 		}
 	}

@@ -34,11 +34,14 @@ var (
 )
 
 // stream is an open stream.
-type stream struct{ *tree.Collection }
+type stream struct {
+	*tree.Collection
+	e *Env // nil outside the handlers of stream commands
+}
 
 // openStream returns the record's stream. ok is false if the key has another type.
 func (r *Record) openStream(e *Env) (s stream, ok bool) {
-	s.Collection = r.open(kv.TypeStream, e)
+	s = stream{r.open(kv.TypeStream, e), e}
 	return s, s.Collection != nil
 }
 

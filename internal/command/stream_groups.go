@@ -277,16 +277,16 @@ func xpending(r *Record, args [][]byte, e *Env) Reply {
 		if idle := max(0, now-p.deliveredAt); idle >= q.minIdle {
 			reply.add(aggregateReply(Array, p.id.reply(), Reply{Kind: Bulk, Bytes: p.consumer}, intReply(idle), intReply(p.deliveries)))
 		}
-		if reply.N == q.count || reply.tooLong() {
+		if reply.N == q.count || e.tooLong(len(reply.Bytes)) {
 			break
 		}
 	}
-	return limitReply(reply)
+	return e.limitReply(reply)
 }
 
 // limitReply returns an aggregate reply, or the error if it is too long.
-func limitReply(reply Reply) Reply {
-	if reply.tooLong() {
+func (e *Env) limitReply(reply Reply) Reply {
+	if e.tooLong(len(reply.Bytes)) {
 		return errorReply(ErrReplyTooLarge)
 	}
 	return reply
@@ -303,11 +303,11 @@ func (g *consumerGroup) summarizePending() Reply {
 		if n := g.s.countIDs(g.consumerKey(name)); n > 0 {
 			consumers.add(aggregateReply(Array, Reply{Kind: Bulk, Bytes: name}, bulkReply(strconv.FormatInt(n, 10))))
 		}
-		if consumers.tooLong() {
+		if g.s.e.tooLong(len(consumers.Bytes)) {
 			break
 		}
 	}
 	first, _ := g.s.At(stateTree, from)
 	last, _ := g.s.At(stateTree, to-1)
-	return limitReply(aggregateReply(Array, intReply(int64(to-from)), idOfKey(first.Key).reply(), idOfKey(last.Key).reply(), consumers))
+	return g.s.e.limitReply(aggregateReply(Array, intReply(int64(to-from)), idOfKey(first.Key).reply(), idOfKey(last.Key).reply(), consumers))
 }

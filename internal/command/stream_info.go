@@ -22,7 +22,7 @@ func onExistingStream(handler func(s stream, args [][]byte, e *Env) Reply) func(
 		case !r.Live:
 			return errorReply(errNoSuchStream)
 		}
-		return limitReply(handler(s, args, e))
+		return e.limitReply(handler(s, args, e))
 	})
 }
 
@@ -39,7 +39,7 @@ func (s stream) describeNames(prefix []byte, describe func(info *Reply, name []b
 		info := Reply{Kind: Map}
 		info.addNamed("name", Reply{Kind: Bulk, Bytes: name})
 		describe(&info, name, v)
-		if all.add(info); all.tooLong() {
+		if all.add(info); s.e.tooLong(len(all.Bytes)) {
 			break
 		}
 	}
@@ -123,7 +123,7 @@ func xinfoStream(s stream, args [][]byte, _ *Env) Reply {
 		return errorReply(failure)
 	}
 	entries := Range{Kind: Array, To: s.Len(entryTree), Add: addEntry}
-	info.addNamed("entries", entries.Read(s.Collection, 0, int(min(count, p.length)), maxReplyBytes))
+	info.addNamed("entries", entries.Read(s.Collection, 0, int(min(count, p.length)), s.e.tooLong))
 	info.addNamed("groups", s.describeNames(groupsPrefix, func(info *Reply, name []byte, v varints) {
 		g := s.decodeGroup(name, v)
 		g.describeProgress(info, &p)
@@ -142,17 +142,17 @@ func (s stream) entryAt(rank int) Reply {
 // describeMembers adds the group's consumers, and the first count pending entries of the group and of each.
 func (g *consumerGroup) describeMembers(info *Reply, count int64) {
 	info.addNamed("pel-count", intReply(g.s.countIDs(g.pendingPrefix())))
-	info.addNamed("pending", describePending(g.pendingBetween(streamID{}, maxStreamID), count, true))
+	info.addNamed("pending", g.s.describePending(g.pendingBetween(streamID{}, maxStreamID), count, true))
 	info.addNamed("consumers", g.s.describeNames(g.consumersPrefix(), func(info *Reply, name []byte, v varints) {
 		c := decodeConsumer(name, v)
 		info.addNamed("seen-time", intReply(c.seen))
 		info.addNamed("active-time", intReply(c.active))
 		info.addNamed("pel-count", intReply(g.s.countIDs(g.consumerKey(name))))
-		info.addNamed("pending", describePending(g.ownedBetween(name, streamID{}, maxStreamID), count, false))
+		info.addNamed("pending", g.s.describePending(g.ownedBetween(name, streamID{}, maxStreamID), count, false))
 	}))
 }
 
-func describePending(entries iter.Seq[pendingEntry], count int64, withConsumer bool) Reply {
+func (s stream) describePending(entries iter.Seq[pendingEntry], count int64, withConsumer bool) Reply {
 	all := Reply{Kind: Array}
 	for p := range entries {
 		one := aggregateReply(Array, p.id.reply())
@@ -161,7 +161,7 @@ func describePending(entries iter.Seq[pendingEntry], count int64, withConsumer b
 		}
 		one.add(intReply(p.deliveredAt))
 		one.add(intReply(p.deliveries))
-		if all.add(one); all.N == count || all.tooLong() {
+		if all.add(one); all.N == count || s.e.tooLong(len(all.Bytes)) {
 			break
 		}
 	}

@@ -32,7 +32,7 @@ func streamRows(c *tree.Collection) iter.Seq[[][]byte] {
 
 // streamRowsBetween iterates over the rows [from, to).
 func streamRowsBetween(c *tree.Collection, from, to int) iter.Seq[[][]byte] {
-	s, length := stream{c}, c.Len(entryTree)
+	s, length := stream{Collection: c}, c.Len(entryTree)
 	return func(yield func([][]byte) bool) {
 		if from == 0 && to > 0 {
 			h := s.readHeader()
@@ -122,7 +122,7 @@ const errStreamRow = "ERR invalid row of a stream"
 
 // loadStreamRow adds a row to a stream, or to an empty collection. It returns an error reply, or "".
 func loadStreamRow(c *tree.Collection, row [][]byte) (failure string) {
-	s, p := stream{c}, rowParser{words: row}
+	s, p := stream{Collection: c}, rowParser{words: row}
 	switch s.create(); {
 	case len(row) >= 4 && len(row)%2 == 0 && string(row[0]) == "entry":
 		id := p.id(1)

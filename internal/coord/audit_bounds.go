@@ -30,8 +30,11 @@ func (c *Core) AuditBounds() error {
 	// comparison per job.
 	repairs := len(c.peers.Servers)*c.base.Config.RepairWindow + max(c.base.Config.RepairWindow, healing.MaxJobs) + healing.MaxJobs
 	repairs += scrub.MaxRepairs
-	if c.work.Ops.Live > c.base.Config.MaxOperations+repairs {
+	if n := c.base.Config.MaxOperations + repairs; c.work.Ops.Live > n && c.work.Ops.Live-c.tallyOperations().locks > n {
 		return fmt.Errorf("%d operations in progress, the limits are %d for clients and %d for repairs", c.work.Ops.Live, c.base.Config.MaxOperations, repairs)
+	}
+	if limit := rounds.WithReserve(c.base.Config.TxnBytes); c.work.TxnBytes > limit {
+		return fmt.Errorf("transactions use %d bytes, the limit is %d", c.work.TxnBytes, limit)
 	}
 	if r := &c.work.Memory; r.Used-r.Handed > c.work.Memory.Limit && c.work.Ops.Live > 1 {
 		return c.auditLargeMemory()

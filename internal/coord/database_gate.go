@@ -47,7 +47,7 @@ func (c *Core) holdInput(in *step.Input) bool {
 		if !g.holdsAll && !g.conns[in.Conn] && !in.Uses(g.affects) {
 			return false
 		}
-		if c.work.Requests.Live+len(g.held) >= c.base.Config.MaxOperations {
+		if c.work.Requests.Load()+len(g.held) >= c.base.Config.MaxOperations {
 			c.work.Refuse(in, fault.Busy)
 			return true
 		}
@@ -77,10 +77,15 @@ func (c *Core) advanceGate() {
 	}
 }
 
-// submitFlush starts the gate's flush if the earlier requests have ended, and reports whether it did.
+// submitFlush starts the gate's flush if the earlier requests have ended, or refuses it if one is a busy
+// script. It reports whether it did either.
 func (c *Core) submitFlush() bool {
 	if !c.base.Failed && !c.gateDrained() {
-		return false
+		_, k := c.rounds.Txns.FindLongScript(c.gateAffects)
+		if k != fault.OK {
+			c.work.Refuse(&c.gate.command, k)
+		}
+		return k != fault.OK
 	}
 	in := c.gate.command
 	in.Op, in.DB, in.Statements = step.OpMultiKey, 0, []step.Statement{{DB: in.DB}}
@@ -89,6 +94,8 @@ func (c *Core) submitFlush() bool {
 }
 
 // gateDrained reports whether no client's request for the gate's databases is in progress.
-func (c *Core) gateDrained() bool {
-	return !c.work.Requests.AnyUses(func(stored kv.DB) bool { return c.gate.affects(c.base.Databases.Visible(stored)) })
+func (c *Core) gateDrained() bool { return !c.work.Requests.AnyUses(c.gateAffects) }
+
+func (c *Core) gateAffects(stored kv.DB) bool {
+	return c.gate.affects(c.base.Databases.Visible(stored))
 }

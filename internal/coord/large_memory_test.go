@@ -2,6 +2,7 @@ package coord
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -87,17 +88,19 @@ func TestCreatedValuesRespectMemoryLimit(t *testing.T) {
 	}
 }
 
-// A transaction stops at the limit of its reply, instead of building all of it first.
+// A transaction stops when its reply exceeds the budget, instead of building all of it first.
 func TestTransactionStopsAtItsReplyLimit(t *testing.T) {
-	runs, half := 0, make([]byte, 32<<20)
+	runs, value := 0, make([]byte, 1<<20)
 	long := &command.Command{Run: func(*command.Record, *command.Args, *command.Env) command.Reply {
 		runs++
-		return command.Reply{Kind: command.Bulk, Bytes: half}
+		return command.Reply{Kind: command.Bulk, Bytes: value}
 	}}
 	p := step.Statement{Cmd: long, Keys: [][]byte{[]byte("k")}, DBs: []kv.DB{0}, Args: []command.Args{{}}}
 	r := newRig(t, wire.DurabilityAlways)
-	r.step(step.Input{Kind: step.InRequest, Op: step.OpExec, Statements: []step.Statement{p, p, p}})
-	if runs != 2 || len(r.e.Replies) != 1 || r.e.Replies[0].Text != command.ErrReplyTooLarge {
+	r.core.base.Config.TxnBytes = 3 << 20
+	r.step(step.Input{Kind: step.InRequest, Op: step.OpExec, Statements: slices.Repeat([]step.Statement{p}, 100)})
+	// The ordinary run has ended after one command, and the long run after two.
+	if runs != 3 || len(r.e.Replies) != 1 || !strings.Contains(r.e.Replies[0].Text, "--transaction-budget") {
 		t.Errorf("%d commands ran, and the replies are %+v", runs, r.e.Replies)
 	}
 }

@@ -60,7 +60,7 @@ func TestChangesOfBatchedTransactions(t *testing.T) {
 	var batch []step.Input
 	for i := range 3 {
 		argv := bytes.Fields(fmt.Appendf(nil, "mset shared 1 own%d 1", i))
-		s, _ := step.NewStatement(command.MSet, argv, &command.Args{}, 0)
+		s := step.NewStatement(command.MSet, argv, &command.Args{}, 0)
 		batch = append(batch, step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Conn: 1, Tag: uint64(i), Statements: []step.Statement{s}})
 	}
 	r.step(batch...)
@@ -90,7 +90,7 @@ func TestTransactionIsPublishedBeforeLaterWrites(t *testing.T) {
 	for i := range 12 {
 		r := newRig(t, wire.DurabilityAlways)
 		r.e.NotifyFlags = command.Notify
-		s, _ := step.NewStatement(command.MSet, bytes.Fields(fmt.Appendf(nil, "mset a 1 other%d 1", i/3)), &command.Args{}, 0)
+		s := step.NewStatement(command.MSet, bytes.Fields(fmt.Appendf(nil, "mset a 1 other%d 1", i/3)), &command.Args{}, 0)
 		r.step(
 			step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Conn: 1, Statements: []step.Statement{s}},
 			step.Input{Kind: step.InRequest, Op: step.OpCommand, Conn: 2, Cmd: command.Set, Key: []byte("a")},

@@ -140,7 +140,7 @@ func (s *scenario) request(lines []string) step.Input {
 		if text := do.ParseArgs(argv, &a, 1); text != "" {
 			s.t.Fatal(l, text)
 		}
-		p, _ := step.NewStatement(do, argv, &a, 0)
+		p := step.NewStatement(do, argv, &a, 0)
 		in.Statements = append(in.Statements, p)
 	}
 	if p := &in.Statements[0]; len(lines) > 1 {

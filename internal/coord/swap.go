@@ -71,12 +71,15 @@ func (c *Core) advanceSwap() bool {
 func (c *Core) beginSwap() bool {
 	a, b := c.gate.command.DB, kv.DB(c.gate.command.N)
 	why, waits := c.admission.Refusal()
+	script, busy := c.rounds.Txns.FindLongScript(c.gateAffects)
 	switch {
 	case c.fencing.Suspended():
 		return c.endSwap(fault.NotServing)
 	case c.base.Failed:
 		return c.endSwap(fault.Busy)
-	case waits:
+	case busy != fault.OK:
+		return c.endSwap(busy)
+	case waits, script:
 		return false
 	case why != fault.OK, a == b:
 		return c.endSwap(why)

@@ -29,8 +29,10 @@ type Vitals struct {
 	Doubts             bool   // the router was paused, and serves no client until a server responds
 	Gated              bool   // SWAPDB or a flush waits for earlier requests, and later ones wait for it
 	Pages              pages.Stats
-	Slicing            bool // a long run waits for its next time slice
-	Collecting         bool // a pass of the page collector is running
+	Slicing            bool  // a long run waits for its next time slice
+	Collecting         bool  // a pass of the page collector is running
+	TxnBytes           int64 // the part of Config.TxnBytes in use
+	LongScripts        int   // scripts that have exceeded an ordinary run
 }
 
 // Vitals returns the core's state.
@@ -43,6 +45,7 @@ func (c *Core) Vitals() Vitals {
 		Queued: c.work.Memory.Waiting(), Batched: c.rounds.Txns.Batched, Hot: c.work.Hot.Hits,
 		Suspects: len(c.history.Suspect.List) > 0, Comparing: c.healing.Sweep.Active, Doubts: c.peers.Doubt.On,
 		Pages: c.pages.Stats, Collecting: c.pages.Collecting(), Slicing: c.pages.Slicing(), Gated: c.gate.closed,
+		TxnBytes: c.work.TxnBytes, LongScripts: c.work.Long.CountScripts(),
 	}
 }
 
@@ -55,7 +58,7 @@ type ServerState struct {
 }
 
 // AwaitsMemory reports whether an operation waits for memory that step.InFreed may provide.
-func (c *Core) AwaitsMemory() bool { return c.work.Memory.Waiting() > 0 }
+func (c *Core) AwaitsMemory() bool { return c.work.Memory.Waiting() > 0 || c.work.Long.AwaitMemory() }
 
 // ServerState returns the core's view of server n.
 func (c *Core) ServerState(n placement.Server) ServerState {

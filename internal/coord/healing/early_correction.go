@@ -371,9 +371,9 @@ func (c *EarlyCorrection) repairKey(db kv.DB, hash kv.Hash, key []byte, from pee
 
 // RepairCorrupt is repairKey that also rewrites the record on the corrupt replicas.
 func (c *EarlyCorrection) RepairCorrupt(db kv.DB, hash kv.Hash, key []byte, from peers.From, corrupt reqtable.Copies) {
-	r := c.Work.Requests.Alloc()
+	r := c.Work.Requests.Alloc(rounds.FromRepair)
 	r.Corrupt = corrupt
-	r.Origin, r.DB, r.Hash, r.Partition, r.For = rounds.FromRepair, db, hash, hash.Partition(), from
+	r.DB, r.Hash, r.Partition, r.For = db, hash, hash.Partition(), from
 	r.Key = append(r.Key[:0], key...)
 	c.Rounds.Enqueue(r)
 }
@@ -392,5 +392,5 @@ func (c *EarlyCorrection) awaitsHintSync(e *reqtable.Slot) bool {
 		return false
 	}
 	o := c.Work.ActiveOp(e.DB, e.Hash, c.Hints.Table.Key(e))
-	return o != nil && o.Phase == rounds.PhaseHintSync
+	return o != nil && o.AwaitsSending()
 }

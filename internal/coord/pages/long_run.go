@@ -1,8 +1,12 @@
 package pages
 
 import (
+	"bytes"
+	"cmp"
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/kv/tree"
@@ -20,43 +24,43 @@ type LongRun struct {
 	Fault   fault.Kind
 	Refusal string
 
-	m        *Manager
-	t        *task
-	keyOf    func(tree.ID) Key
-	anchored []tree.ID // trees whose first checkpoint it has started
-	slices   int
+	m         *Manager
+	t         *task
+	keyOf     func(tree.ID) Key
+	anchored  map[tree.ID]bool // trees whose first checkpoint it has started
+	slices    int              // of the current command
+	until     func() bool      // see Await; nil unless the run waits there
+	cancelled bool
 }
 
 // longRuns shares the core's time among long runs.
 type longRuns struct {
-	paused     []*task // FIFO
-	heavy      int     // runs that have used more than lightSlices
+	paused     []*task    // FIFO
+	waiting    []*LongRun // in Await
+	heavy      int        // commands that have used more than lightSlices
 	heavyEnded condition
 }
 
 const (
 	// sliceIntervalMillis is the interval of ticks while a task waits for a slice.
 	sliceIntervalMillis = 1
-	// Only maxHeavyRuns may continue beyond lightSlices, which bounds their memory.
+	// Only maxHeavyRuns commands may continue beyond lightSlices, which bounds their memory.
 	lightSlices, maxHeavyRuns = 8, 4
 )
 
 // RunLong runs body with r in a coroutine, and then calls done, from Advance. keyOf returns the key that
 // holds a tree, or for a new tree any key that stays locked until the run ends; it is nil for a snapshot.
 // done must pass the records to BeforeWrite if it writes them.
-func (m *Manager) RunLong(r *tree.Reader, keyOf func(tree.ID) Key, body, done func(*LongRun)) {
+func (m *Manager) RunLong(r *tree.Reader, keyOf func(tree.ID) Key, body, done func(*LongRun)) *LongRun {
 	if keyOf != nil {
 		m.Stats.LongRuns++
 	}
+	run := &LongRun{m: m, keyOf: keyOf, anchored: map[tree.ID]bool{}}
 	m.tasks.spawn(func(t *task) {
-		run := &LongRun{m: m, t: t, keyOf: keyOf}
-		r.Host = run
+		run.t, r.Host = t, run
 		tree.Run(func() { body(run) })
 		r.Host = nil // cached collections keep r, and must not keep the run's arguments and replies
-		if run.slices > lightSlices {
-			m.longRuns.heavy--
-			m.longRuns.heavyEnded.broadcast()
-		}
+		run.EndCommand()
 		m.tasks.later(func() {
 			if run.Fault == fault.OK && r.LostCheckpoint() {
 				run.Fault = fault.Busy
@@ -66,13 +70,81 @@ func (m *Manager) RunLong(r *tree.Reader, keyOf func(tree.ID) Key, body, done fu
 			m.checkpoints.changed.broadcast()
 		})
 	})
+	return run
 }
 
+// Cancel makes the run abort when it next resumes. If it has not failed yet, k and refusal become its Fault
+// and Refusal. Both may be zero.
+func (run *LongRun) Cancel(k fault.Kind, refusal string) {
+	if run.cancelled = true; run.Fault == fault.OK && run.Refusal == "" {
+		run.Fault, run.Refusal = k, refusal
+	}
+}
+
+// abortOn aborts the run if k is an error, or if the run was cancelled.
 func (run *LongRun) abortOn(k fault.Kind) {
-	if k != fault.OK {
-		run.Fault = k
+	if k != fault.OK || run.cancelled {
+		run.Cancel(k, "")
 		tree.Abort()
 	}
+}
+
+// Await suspends the run until holds returns true. holds is called in every step, so it must be cheap.
+func (run *LongRun) Await(holds func() bool) {
+	for run.until = holds; run.Waiting(); run.t.suspend() {
+		run.EndCommand() // it may be waiting for a run that needs its place among the heavy ones
+		run.m.longRuns.addWaiting(run)
+	}
+	run.until = nil
+	run.abortOn(fault.OK)
+}
+
+// Waiting reports whether the run is suspended in Await, and cannot continue yet.
+func (run *LongRun) Waiting() bool { return run.until != nil && !run.cancelled && !run.until() }
+
+func (l *longRuns) addWaiting(run *LongRun) { l.waiting = append(l.waiting, run) }
+
+func (l *longRuns) endHeavy() {
+	l.heavy--
+	l.heavyEnded.broadcast()
+}
+
+// wakeReady schedules the runs whose Await has ended.
+func (l *longRuns) wakeReady() {
+	l.waiting = slices.DeleteFunc(l.waiting, func(run *LongRun) bool {
+		ready := !run.Waiting()
+		if ready {
+			run.t.wake()
+		}
+		return ready
+	})
+}
+
+// EndCommand records that the run is between two commands, and so holds none of their memory.
+func (run *LongRun) EndCommand() {
+	if run.slices > lightSlices {
+		run.m.longRuns.endHeavy()
+	}
+	run.slices = 0
+}
+
+// Query submits read-only requests, and suspends the run until it has all their replies.
+func (run *LongRun) Query(requests []step.Input) []command.Reply {
+	replies, left, failure := make([]command.Reply, len(requests)), len(requests), fault.OK
+	for i := range requests {
+		run.m.reads.add(requests[i], 0, func(reply *command.Reply, k fault.Kind) {
+			replies[i], failure = *reply, cmp.Or(failure, k)
+			replies[i].Bytes = bytes.Clone(reply.Bytes)
+			if left--; left == 0 {
+				run.t.wake()
+			}
+		})
+	}
+	for left > 0 {
+		run.t.suspend()
+	}
+	run.abortOn(failure)
+	return replies
 }
 
 // ReadPages implements tree.Host.
@@ -91,14 +163,14 @@ func (run *LongRun) ReadPages(r *tree.Reader) {
 // PageLost implements tree.Host.
 func (run *LongRun) PageLost() {
 	run.m.countLostPage()
-	run.Refusal = ErrPageLost
+	run.Cancel(fault.OK, ErrPageLost)
 	tree.Abort()
 }
 
 // WriteCheckpoint implements tree.Host.
 func (run *LongRun) WriteCheckpoint(p *tree.Checkpoint) {
 	if p.First() {
-		run.anchored = append(run.anchored, p.Tree())
+		run.anchored[p.Tree()] = true
 	}
 	run.m.startCheckpoint(p, run.keyOf(p.Tree()))
 	run.AwaitCheckpoint(p)
@@ -123,6 +195,7 @@ func (run *LongRun) Pause() {
 		runs.heavy++
 	}
 	run.m.awaitSlice(run.t)
+	run.abortOn(fault.OK)
 }
 
 // awaitSlice suspends a task until it is its turn for a time slice.
@@ -137,7 +210,7 @@ func (m *Manager) awaitSlice(t *task) {
 func (m *Manager) Slicing() bool { return len(m.longRuns.paused) > 0 }
 
 // Anchored reports whether the run has written the first anchor of a tree.
-func (run *LongRun) Anchored(id tree.ID) bool { return slices.Contains(run.anchored, id) }
+func (run *LongRun) Anchored(id tree.ID) bool { return run.anchored[id] }
 
 // MoveAnchor records that a tree may be in any of the keys, which the caller has locked.
 func (run *LongRun) MoveAnchor(id tree.ID, keys ...Key) {

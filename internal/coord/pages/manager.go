@@ -91,6 +91,7 @@ func (m *Manager) Busy() bool {
 
 // Runnable reports whether Advance has work that needs no waiting.
 func (m *Manager) Runnable() bool {
+	m.longRuns.wakeReady()
 	return len(m.tasks.ready) > 0 || m.reads.canSend(m) || m.writes.canSend(m)
 }
 

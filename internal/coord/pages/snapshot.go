@@ -81,7 +81,7 @@ func (m *Manager) ReadSnapshot(in *step.Input) {
 			s.reader.CloseAll()
 			s.open = s.reader.OpenSnapshot(s.Record)
 		}
-		slice = s.Read(s.open, min(skip, s.To-s.From), count, min(sliceBytes, m.Cache.StreamBytes))
+		slice = s.Read(s.open, min(skip, s.To-s.From), count, func(bytes int) bool { return bytes > min(sliceBytes, m.Cache.StreamBytes) })
 	}, func(run *LongRun) {
 		if skip+int(slice.N) >= s.To-s.From || run.Fault != fault.OK || run.Refusal != "" {
 			s.close()

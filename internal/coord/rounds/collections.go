@@ -12,7 +12,7 @@ import (
 //
 //   - If commands lack pages, their results are discarded. The round keeps its key, waits for the pages, and
 //     runs the same commands again.
-//   - A command that exceeds the budget of a round becomes a transaction with a long run (txn_collections.go).
+//   - A command that exceeds the budget of a round becomes a transaction with a long run (txn_long.go).
 //   - Writing a record may start a checkpoint, and once it is settled, pages may be garbage.
 
 // pageWaits is the state of a round or transaction that has had to wait for pages.

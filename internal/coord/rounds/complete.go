@@ -10,6 +10,7 @@ import (
 
 // onSettled continues once every replica has acknowledged the record or has a hint.
 func (c *Rounds) onSettled(o *Op) {
+	o.leaveWindow()
 	c.Hints.SaveAcks(&o.Write)
 	if o.Lost {
 		// The commands have not run yet, so their write must be admitted to the buffer by itself.
@@ -75,6 +76,7 @@ func (c *Rounds) complete(o *Op) {
 	c.assertDurable(o)
 	c.assertSettled(o)
 	o.assertRefusal()
+	o.leaveWindow()
 	c.Hints.Versions.Unsettled.Remove(&o.Write)
 	c.Hints.Buffer.Unreserve(&o.Write)
 	c.Work.afterWrite(o)

@@ -47,7 +47,7 @@ func (c *Rounds) CheckHintsInFlight() {
 func (c *Rounds) hintsInFlight(e *reqtable.Slot) reqtable.Copies {
 	switch o := c.Work.ActiveOp(e.DB, e.Hash, c.Hints.Table.Key(e)); {
 	case o == nil || o.Kind != KindLocked || !o.New || o.Head != e.Head:
-	case o.Phase == PhaseHintSync:
+	case o.AwaitsSending():
 		return e.Owed
 	case o.Phase == PhaseSettle:
 		return e.Owed & o.Waiting

@@ -97,11 +97,8 @@ func Retain(buf, b []byte, shared bool) []byte {
 // memoryFor returns the bytes that o must reserve for the large record that it found, or that its next
 // command creates. A command that modifies a value needs memory for both the old and the new one.
 func (c *Work) memoryFor(o *Op) int64 {
-	switch o.Kind {
-	case KindTxn:
-		return o.Txn.Large
-	case KindLocked:
-		return 0 // the transaction reserves for all its keys
+	if o.Kind == KindLocked {
+		return 0 // see txn_memory.go
 	}
 	if o.Kind == KindRound && o.DB.Hidden() {
 		return 0 // a transaction that holds memory may wait for this page; the page manager limits its reads

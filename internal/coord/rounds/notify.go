@@ -15,6 +15,7 @@ func (c *Work) reportChange(o *Op, rec *command.Record, modified bool) (readers 
 	}
 	if modified {
 		c.Watches.Touch(o.DB, o.Hash, o.Key)
+		c.Database.noteWrite(o.DB)
 	}
 	if modified || rec.Regrouped {
 		rec.Regrouped, readers = false, c.Waiters.readers.wakeKey(o.DB, o.Key)

@@ -1,7 +1,11 @@
 package rounds
 
 import (
+	"slices"
+
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
 // Requests take effect in the order of their arrival, because each joins all its key queues at once. That
@@ -17,7 +21,8 @@ import (
 //
 // A request that waits for admission is in no key queue, and its client's requests for other partitions go
 // ahead. So an open transaction gives up its locks and starts again if it holds a key for which such a
-// request may be waiting, or if one has since queued behind an overtakable request.
+// request may be waiting, or if one has since queued behind an overtakable request. That could starve a long
+// script. So while one runs, a request that waits for admission stalls its connection too.
 //
 // A command that a blocked BLMOVE may have to pass is overtakable too (wait_list.go).
 
@@ -31,9 +36,11 @@ type Stalls struct {
 	suspended  []*Op  // the leads of those that have given up their locks
 }
 
-// Delays reports whether r must wait for another request of its connection.
-func (s *Stalls) Delays(r *Request) bool {
-	return len(s.counts) > 0 && !r.stalls && !r.waited && s.counts[r.Conn] > 0
+// Defer reports whether r must wait for another request of its connection, or for the database lock.
+func (c *Work) Defer(r *Request) bool {
+	s := &c.Stalls
+	r.deferred = len(s.counts) > 0 && !r.stalls && !r.waited && s.counts[r.Conn] > 0 || c.Database.delays(r)
+	return r.deferred
 }
 
 // CompareAdmission orders the requests that have only been stalled after those that wait for admission. Other
@@ -50,17 +57,24 @@ func CompareAdmission(a, b *Request) int {
 }
 
 // RecordWait records that r waits for admission.
-func (s *Stalls) RecordWait(r *Request) {
-	if r.Txn != nil && r.Txn.open {
-		s.begin(r)
-	} else {
-		r.waited = true
+func (c *Work) RecordWait(r *Request) {
+	if r.Txn != nil && r.Txn.open || !r.waited && slices.ContainsFunc(c.Long.txns, func(t *Txn) bool { return t.open }) {
+		c.Stalls.begin(r)
 	}
+	r.waited = !r.stalls
 }
 
-// begin stalls r's connection until r has its reply. It ignores queries, and requests without a client.
+// Overtaken reports whether later requests of r's client may have passed r, which waits for admission.
+func (r *Request) Overtaken() bool { return r.waited && r.canStall() }
+
+// canStall is false for queries, and for requests without a client.
+func (r *Request) canStall() bool {
+	return r.Origin == FromClient && (r.Txn != nil || r.Op == step.OpCommand)
+}
+
+// begin stalls r's connection until r has its reply.
 func (s *Stalls) begin(r *Request) {
-	if r.stalls || r.Origin != FromClient || r.Txn == nil && r.Op != step.OpCommand {
+	if r.stalls || !r.canStall() {
 		return
 	}
 	if s.counts == nil {
@@ -85,9 +99,18 @@ func (s *Stalls) takeSuspended() (leads []*Op) {
 	return leads
 }
 
-// SetAdmission sets the function that reports whether a transaction has a key for which requests may be
-// waiting for admission.
-func (c *Txns) SetAdmission(blocked func(*Request) bool) { c.blocked = blocked }
+// Admission is what transactions need to know about the requests that have not started.
+type Admission interface {
+	// Blocks reports whether a transaction has a key for which requests may be waiting.
+	Blocks(*Request) bool
+	// HasOvertaken reports whether Request.Overtaken is true for a waiting request.
+	HasOvertaken() bool
+	// AwaitsServers reports whether a partition's requests wait for its servers.
+	AwaitsServers(kv.Partition) bool
+}
+
+// SetAdmission must be called before the first transaction.
+func (c *Txns) SetAdmission(a Admission) { c.admission = a }
 
 // Expire ends the stalls whose requests have their replies, and reports whether there were any. The caller
 // must then start the waiting requests, before any new one.
@@ -118,7 +141,7 @@ func (o *Op) endsOvertakable() bool {
 func (c *Txns) assignTicket(t *Txn) {
 	overtakable := t.open
 	for i := 0; i < len(t.Keys) && !overtakable; i++ {
-		overtakable = c.holder(&t.Keys[i]).endsOvertakable()
+		overtakable = c.holder(t.Keys[i]).endsOvertakable()
 	}
 	if t.ticket = 0; overtakable {
 		c.Work.Stalls.begin(c.request(t))
@@ -128,32 +151,41 @@ func (c *Txns) assignTicket(t *Txn) {
 
 // mayPassWaiting reports whether a run of t could overtake a request that has had to wait for admission.
 func (c *Txns) mayPassWaiting(t *Txn) bool {
-	return t.open && (t.ticket <= c.Work.Stalls.voidTicket || c.blocked(c.request(t)))
+	return t.open && (t.ticket <= c.Work.Stalls.voidTicket || !t.registered() && c.admission.Blocks(c.request(t)))
 }
 
 // suspend releases all locks of t, which waits for no key. ResumeSuspended starts it again.
 func (c *Txns) suspend(t *Txn, lead *Op) {
-	t.Lead = noOp
-	c.unlockKeys(t)
-	for i := range t.Keys {
-		t.Keys[i].Op = noOp
+	if t.Lead = noOp; t.long != nil {
+		c.Work.Long.remove(t)
+		c.shrink(t)
 	}
-	c.Work.FreeMemory(lead)
-	t.Admitted, t.Large, t.extensions, lead.pages = false, 0, 0, pageWaits{}
+	c.unlockKeys(t)
+	for _, h := range t.Keys {
+		h.Op = noOp
+	}
+	t.extensions, lead.pages, lead.Served.First.deferred = 0, pageWaits{}, true
 	c.Work.Stalls.addSuspended(lead)
-	c.Work.Memory.Admit()
 }
 
-// ResumeSuspended restarts the suspended transactions whose keys are not blocked, and reports whether there
-// were any.
+// ResumeSuspended restarts the suspended transactions that wait for neither admission nor the database lock,
+// and reports whether there were any.
 func (c *Txns) ResumeSuspended() (some bool) {
 	for _, lead := range c.Work.Stalls.takeSuspended() {
-		if c.blocked(lead.Served.First) {
-			c.Work.Stalls.addSuspended(lead)
-			continue
+		r, passes, k := lead.Served.First, false, fault.OK
+		if !c.admission.Blocks(r) {
+			passes, k = c.passDatabaseLock(r)
 		}
-		some = true
-		c.restart(lead.Txn, lead)
+		switch {
+		case passes:
+			r.deferred, some = false, true
+			c.restart(lead.Txn, lead)
+		case k != fault.OK:
+			some = true
+			c.rounds.fail(lead, k)
+		default:
+			c.Work.Stalls.addSuspended(lead)
+		}
 	}
 	return some
 }

@@ -26,7 +26,7 @@ const maxGroupAttempts = 8
 
 // readerList holds the stream readers of one key.
 type readerList struct {
-	key     waitKey
+	key     keyID
 	places  list.List // of *readerPlace, in order of arrival
 	groups  map[string]*readerGroup
 	changes uint64
@@ -54,7 +54,7 @@ type readerPlace struct {
 
 // streamReaders holds the lists of all keys.
 type streamReaders struct {
-	lists      map[waitKey]*readerList
+	lists      map[keyID]*readerList
 	changed    []*readerList // lists whose readers may need an attempt
 	nextExpiry int64         // no list's key expires earlier; 0 if none expires
 }
@@ -70,12 +70,12 @@ func (c *Rounds) StartWaiter(r *Request) {
 // enter adds w to the lists of its keys.
 func (s *streamReaders) enter(w *Waiter) {
 	if s.lists == nil {
-		s.lists = map[waitKey]*readerList{}
+		s.lists = map[keyID]*readerList{}
 	}
 	name, shared := w.command().ConsumerGroup(&w.statement.Args[0])
 	w.reads = make([]readerPlace, len(w.statement.Keys))
 	for i, key := range w.statement.Keys {
-		k := waitKey{w.statement.DBs[i], string(key)}
+		k := keyID{w.statement.DBs[i], string(key)}
 		l := s.lists[k]
 		if l == nil {
 			l = &readerList{key: k, groups: map[string]*readerGroup{}, changes: 1}
@@ -126,7 +126,7 @@ func (s *streamReaders) listOf(db kv.DB, key []byte) *readerList {
 	if len(s.lists) == 0 {
 		return nil
 	}
-	return s.lists[waitKey{db, string(key)}]
+	return s.lists[keyID{db, string(key)}]
 }
 
 // wakeKey counts a change of a key, and returns its list, or nil if it has no readers.
@@ -194,7 +194,7 @@ func (p *readerPlace) needsAttempt() bool {
 
 // hasRoomForRead reports whether the limit on requests admits an attempt of w.
 func (c *Work) hasRoomForRead(w *Waiter) bool {
-	return c.Requests.Live+1+len(w.reads) <= c.Config.MaxOperations
+	return c.Requests.Load()+1+len(w.reads) <= c.Config.MaxOperations
 }
 
 // newRead returns the request for an attempt of w.

@@ -10,21 +10,25 @@ import (
 )
 
 // AnyUses reports whether a client's request in progress may access a database for which match is true.
-func (rs *Requests) AnyUses(match func(kv.DB) bool) (found bool) {
-	rs.Each(func(r *Request) {
-		if found || !r.used || r.Origin != FromClient || r.Op >= step.OpResize {
-			return
-		}
-		found = match(r.DB) || r.Txn != nil && r.Txn.uses(match) || r.Waiter != nil && slices.ContainsFunc(r.Waiter.statement.DBs, match)
-	})
+func (rs *Requests) AnyUses(match func(kv.DB) bool) bool {
+	return rs.anyOfClients(func(r *Request) bool { return r.uses(match) })
+}
+
+// anyOfClients reports whether f is true for a client's request on keys.
+func (rs *Requests) anyOfClients(f func(*Request) bool) (found bool) {
+	rs.Each(func(r *Request) { found = found || r.used && r.Origin == FromClient && r.Op < step.OpResize && f(r) })
 	return found
+}
+
+func (r *Request) uses(match func(kv.DB) bool) bool {
+	return match(r.DB) || r.Txn != nil && r.Txn.uses(match) || r.Waiter != nil && slices.ContainsFunc(r.Waiter.statement.DBs, match)
 }
 
 func (t *Txn) uses(match func(kv.DB) bool) bool {
 	flushes := func(p Statement) bool {
 		return p.Do == nil && p.Script == nil && (p.DB == step.AllDatabases || match(p.DB))
 	}
-	return t.open || slices.ContainsFunc(t.Statements, flushes) || slices.ContainsFunc(t.Keys, func(h LockedKey) bool { return match(h.DB) })
+	return t.open || slices.ContainsFunc(t.Statements, flushes) || slices.ContainsFunc(t.Keys, func(h *LockedKey) bool { return match(h.DB) })
 }
 
 // OnSwap is called when two stored databases exchange their numbers for clients, and no request for them is

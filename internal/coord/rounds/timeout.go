@@ -98,10 +98,15 @@ func (c *Rounds) resume(from peers.From, k fault.Kind) {
 	case k != fault.OK && !goesOn:
 		c.fail(o, k)
 	case o.Phase == PhaseHintSync:
+		t := o.Txn
 		if k == fault.OK {
 			c.Txns.endKeyEarly(o)
 		}
-		c.writes.replicate(o, c.AllCopies(o.Partition()), 0)
+		if t != nil && t.Ran && o.window == nil {
+			c.Txns.pace(t, o, len(o.Value), (*Txns).writeKey)
+		} else {
+			c.Txns.writeKey(o)
+		}
 	default:
 		c.complete(o)
 	}

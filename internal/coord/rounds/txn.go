@@ -1,13 +1,13 @@
 package rounds
 
 import (
+	"slices"
+
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/hints"
 	"github.com/distributedstorage/ds/internal/coord/peers"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
-	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
 // Multi-key commands, MULTI/EXEC and scripts run as transactions, which are atomic even if the router
@@ -25,7 +25,7 @@ import (
 //
 // Transactions that wait for the same keys are committed together: see txn_batch.go.
 //
-// A script that accesses an unlocked key extends its transaction's locks: see txn_locks.go.
+// txn_run.go runs the commands. A script that accesses an unlocked key extends its locks: see txn_locks.go.
 
 // Txns locks, runs and commits transactions.
 type Txns struct {
@@ -39,23 +39,19 @@ type Txns struct {
 
 	Batched int // transactions committed in another one's batch: see txn_batch.go
 
-	blocked func(*Request) bool // see SetAdmission
+	admission Admission
 }
 
 // lockManager provides the key queues that serve as a transaction's locks, and ends the operations that
 // hold them. Rounds implements it.
 type lockManager interface {
 	Enqueue(r *Request)
-	WaitMemory(o *Op) bool
 	finishRead(o *Op)
 	finish(o *Op)
 	fail(o *Op, k fault.Kind)
 	complete(o *Op)
 	startNextRound(o *Op)
 }
-
-// maxTxnBytes limits a transaction's reply, and the values that it creates.
-const maxTxnBytes = 64 << 20
 
 // Start begins the transaction of a request.
 func (c *Txns) Start(r *Request) { c.joinQueues(c.newLead(r), r.Txn) }
@@ -71,6 +67,10 @@ func (c *Txns) newLead(r *Request) *Op {
 // joinQueues adds a transaction to the queues of all its keys at once.
 func (c *Txns) joinQueues(lead *Op, t *Txn) {
 	t.Lead, t.Left = lead.ID, len(t.Keys)
+	if !c.tryCharge(t, t.memory.used()) {
+		c.abortForMemory(t)
+		return
+	}
 	c.assignTicket(t)
 	if t.Left == 0 {
 		c.runTxn(t)
@@ -85,7 +85,7 @@ func (c *Txns) joinQueues(lead *Op, t *Txn) {
 // index is the key's position in t.Keys.
 func (c *Txns) lockKey(o *Op, t *Txn, index int32) {
 	o.Kind, o.Txn, o.KeyIndex = KindLocked, t, index
-	h := &t.Keys[index]
+	h := t.Keys[index]
 	h.Op = o.ID
 	switch {
 	case t.Lead == noOp:
@@ -93,7 +93,7 @@ func (c *Txns) lockKey(o *Op, t *Txn, index int32) {
 	case h.Needs == command.Nothing && !c.Peers.AnyLowOnCapacity(o.Partition()):
 		c.keyReady(o)
 	default:
-		c.reads.startRead(o)
+		c.pace(t, o, 0, (*Txns).readKey)
 	}
 }
 
@@ -103,7 +103,7 @@ func (c *Txns) lockKey(o *Op, t *Txn, index int32) {
 // A key may be read again after that, if a newer record arrived during its late correction.
 func (c *Txns) keyReady(o *Op) {
 	t := o.Txn
-	if t.Ran && t.Lead != noOp {
+	if o.leaveWindow(); t.Ran && t.Lead != noOp {
 		c.rounds.finishRead(o)
 		return
 	}
@@ -113,188 +113,76 @@ func (c *Txns) keyReady(o *Op) {
 		c.unlockKey(o)
 		return
 	}
-	if t.Left--; t.Left == 0 {
-		c.runTxn(t)
-	} else if c.mustYield(o) {
+	h := t.Keys[o.KeyIndex]
+	if t.memory.setValue(h, o.ReadValue); t.long != nil {
+		t.long.progressAt = c.Time.MonoMillis
+	}
+	switch fits := c.tryCharge(t, t.memory.used()); {
+	case !fits && h.prefetched:
+		t.memory.setValue(h, nil)
+		c.unlockKey(o)
+	case !fits:
+		c.abortForMemory(t)
+	case t.Left > 1 && c.mustYield(o):
+		t.Left--
 		c.yieldKey(o)
+	default:
+		c.countReadyKey(t)
 	}
 }
 
-// runTxn runs a transaction that holds all its locks, and commits its changes. If it needs large values, it
-// fetches them first and is called again.
+// countReadyKey records that t waits for one key fewer, and runs t if that was the last. A long run that is
+// in progress continues by itself.
+func (c *Txns) countReadyKey(t *Txn) {
+	if t.Left--; t.Left == 0 && t.Lead != noOp && !t.running() {
+		c.runTxn(t)
+	}
+}
+
+// runTxn runs a transaction that holds all its locks. Then it locks more keys, refuses or commits.
 func (c *Txns) runTxn(t *Txn) {
 	lead := c.Work.Ops.Get(t.Lead)
 	lead.Phase = PhaseLocked
-	if t.CreatedBytes > maxTxnBytes || t.findsKeys && c.lockedBytes(t) > maxTxnBytes {
-		c.refuseLargeValues(lead)
-		return
-	}
 	c.dropBadPrefetches(t)
 	if c.mayPassWaiting(t) {
 		c.suspend(t, lead)
 		return
 	}
-	if c.fetchLargeValues(t, lead) {
-		return
-	}
-	for i := range t.Keys {
-		c.beginRecord(&t.Keys[i])
-	}
-	if t.long {
+	if t.long != nil || t.extensions > maxExtensions || len(t.Keys) > maxWindow || slices.ContainsFunc(t.Keys, c.lacksValue) {
+		t.makeLong()
 		c.runLong(t, lead)
 		return
 	}
-	held, trees := len(t.Keys), c.Work.beginRun(&lead.pages)
-	// A long run needs a locked key, which the anchors of its new trees name. So a script locks its first
-	// keys before.
-	if reply, refusal, valid := c.runOrdinary(t, trees); valid || held == 0 && len(t.Keys) > 0 && t.open {
-		c.conclude(t, lead, held, reply, refusal)
-	} else {
-		c.rerun(t, lead, trees, held)
+	for _, h := range t.Keys {
+		c.beginRecord(h, c.Time.Expiry)
+	}
+	trees := c.Work.beginRun(&lead.pages)
+	switch reply, refusal, valid := c.runOrdinary(t, trees); {
+	case !valid:
+		c.rerun(t, lead, trees)
+	case len(t.Keys) > t.held:
+		c.extendLocks(t, lead)
+	case refusal != "":
+		c.abort(t, fault.OK, refusal)
+	default:
+		c.commit(t, lead, reply)
 	}
 }
 
-// conclude acts on the result of a run that began with held keys: it locks more keys, refuses or commits.
-func (c *Txns) conclude(t *Txn, lead *Op, held int, reply command.Reply, refusal string) {
-	r := lead.Served.First
-	lead.pages = pageWaits{}
-	if len(t.Keys) > held && refusal != errUnforeseenKey {
-		c.extendLocks(t, lead, held)
+// abort ends a transaction that has written nothing, with the error k, or else with the text refusal. A long
+// run is unwound first.
+func (c *Txns) abort(t *Txn, k fault.Kind, refusal string) {
+	if t.running() {
+		t.long.run.Cancel(k, refusal)
 		return
 	}
-	if refusal != "" {
-		t.FlushedDBs = nil
-		r.Reply = command.Reply{Kind: command.Error, Text: refusal}
-		c.rounds.finish(lead)
-		return
-	}
-	r.Reply, r.Notifications = reply, t.Notifications
-	c.commit(t, lead)
+	t.FlushedDBs, c.request(t).Reply = nil, command.Reply{Kind: command.Error, Text: refusal}
+	c.request(t).Notifications = nil
+	c.rounds.fail(c.Work.Ops.Get(t.Lead), k)
 }
 
-// beginRecord initializes a key's record from the result of its read.
-func (c *Txns) beginRecord(h *LockedKey) {
-	o := c.Work.Ops.Get(h.Op)
-	if o.Found.Exists() && c.Hints.Flushed(o.DB, o.Found.Version) {
-		o.Found, o.WaitSeq = kv.Head{}, max(o.WaitSeq, c.Hints.Flushes[o.DB].Seq)
-	}
-	var found *kv.Head
-	if o.Found.LiveAt(c.Time.Expiry) {
-		found = &o.Found
-	} else if o.Found.Kind == kv.Live { // it may have expired while the transaction waited
-		c.reads.History.ObserveExpired(&o.Write, o.Found.Expiry)
-	}
-	h.Record.Begin(found, o.ReadValue)
-	h.Record.Unread, h.Record.Used, h.Undone = !o.Read(), o.Responses.Used, false
-	h.Record.ReadAt = c.Time.Expiry
-}
-
-const errValuesTooLarge = "ERR the values exceed 64 MiB in total, the limit for one command or transaction: nothing was done"
-
-// runStatements executes a transaction's statements in order. The reply to EXEC is an array of their
-// replies, or nil if a watched key was written. If refusal is not empty, the client gets that error and
-// nothing may be written.
-func (c *Txns) runStatements(t *Txn, r *Request, trees *tree.Reader) (reply command.Reply, refusal string) {
-	if t.Runs == 0 {
-		t.Env = c.Env()
-	}
-	t.Runs++
-	t.Env.Trees, t.Env.Seed, t.Env.MayStream = trees, r.seed(), r.mayStream
-	t.Env.InScript, t.foundCost = false, 0
-	t.FlushedDBs, t.Notifications = t.FlushedDBs[:0], t.Notifications[:0]
-	if t.Watched && c.watchBroken(t) {
-		return command.Reply{Kind: command.Nil}, ""
-	}
-	if reply, refusal = c.runEach(t, r); len(reply.Bytes) > maxTxnBytes && refusal == "" {
-		refusal = command.ErrReplyTooLarge
-	}
-	return reply, refusal
-}
-
-// watchBroken reports whether t must be aborted because of a key that its client watches. The abort tells the
-// client that a key or field has expired, so the reply waits until that time is durable.
-func (c *Txns) watchBroken(t *Txn) bool {
-	touched, expired := c.Work.Watches.touched(c.request(t).Conn, c.Time.Expiry)
-	if t.lender != nil {
-		t = t.lender // a batch replies when its first transaction does
-	}
-	c.reads.History.ObserveExpired(&c.Work.Ops.Get(t.Lead).Write, expired)
-	return touched
-}
-
-func (c *Txns) runEach(t *Txn, r *Request) (reply command.Reply, refusal string) {
-	var all command.Folded
-	for i := range t.Statements {
-		p := &t.Statements[i]
-		switch {
-		case p.Script != nil:
-			reply, refusal = c.runScript(t, p.Script)
-		case p.Do != nil:
-			reply = t.Do(p, t.records(p))
-			if p.Do == command.Watch {
-				c.watch(t, p, r.Conn)
-			}
-		case p.DB == step.AllDatabases:
-			for db := range c.Hints.Flushes {
-				t.Flush(kv.DB(db))
-			}
-		default:
-			t.Flush(p.DB)
-		}
-		if r.Op != step.OpExec || refusal != "" {
-			return reply, refusal
-		}
-		if all.Add(command.List, &reply); len(all.Bytes) > maxTxnBytes {
-			return command.Reply{}, command.ErrReplyTooLarge
-		}
-		reply = command.Reply{}
-	}
-	all.Kind = command.Array
-	return all.Reply, ""
-}
-
-func (c *Txns) watch(t *Txn, p *Statement, conn step.ConnID) {
-	if p.Args[0].N == 1 { // the client's first WATCH since its last transaction
-		c.Work.Watches.Drop(conn)
-	}
-	for _, k := range p.Keys {
-		h := &t.Keys[k]
-		c.Work.Watches.Add(conn, h.DB, h.Hash, h.Key, &h.Record)
-	}
-}
-
-// fetchLargeValues fetches the large values that t needs, and reports whether t must wait or has ended. It
-// reserves memory for all of them first, because two transactions with partial reservations could deadlock.
-func (c *Txns) fetchLargeValues(t *Txn, lead *Op) (waits bool) {
-	var missing []*Op
-	t.Large = t.CreatedBytes
-	for i := range t.Keys {
-		o := c.Work.Ops.Get(t.Keys[i].Op)
-		if o.Read() && c.reads.lacksValue(o) {
-			missing = append(missing, o)
-			t.Large += int64(o.Found.Length)
-		}
-	}
-	if t.Large > max(c.Work.Memory.Limit, 2*maxTxnBytes, 2*int64(c.Config.MaxValue)) {
-		c.refuseLargeValues(lead)
-		return true
-	}
-	if t.Large > lead.Charged && c.rounds.WaitMemory(lead) {
-		return true
-	}
-	if len(missing) == 0 {
-		return false
-	}
-	t.Admitted, t.Left = true, len(missing)
-	for _, o := range missing {
-		if t.Lead != noOp { // otherwise a fetch has failed the transaction
-			c.reads.fetchNow(o)
-		}
-	}
-	return true
-}
-
-func (c *Txns) refuseLargeValues(lead *Op) {
-	lead.Served.First.Reply = command.Reply{Kind: command.Error, Text: errValuesTooLarge}
-	c.rounds.finish(lead)
+// Advance does the work of transactions that no response triggers. Call it at the end of each step.
+func (c *Txns) Advance() {
+	c.advanceWindows()
+	c.grantMemory()
 }

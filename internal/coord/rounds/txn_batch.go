@@ -28,13 +28,12 @@ import (
 // of the writing transactions is then unknown. The others run again, unless they could then see a later
 // write of their own client.
 
-// maxBatchCost limits how long a batch occupies the core, in script operations. A single script may take as
-// long (script.DefaultLimits). No other client is served meanwhile.
+// maxBatchCost limits how long a batch occupies the core, in script operations.
 const maxBatchCost = 500_000
 
 // totalCost estimates how long t and its reply occupy the core, in the unit of Statement.cost.
 func (t *Txn) totalCost(reply *command.Reply) int64 {
-	return 1_000 + t.cost + t.Env.Cost + int64(len(reply.Bytes))/128
+	return 1_000 + t.work + int64(len(reply.Bytes))/128
 }
 
 // buildBatch adds waiting transactions to t, which has run. Each addition may bring further candidates to
@@ -59,7 +58,7 @@ func (c *Txns) buildBatch(t *Txn) {
 		joins := c.tryJoin(t, next)
 		left -= next.totalCost(&c.request(next).Reply)
 		for i := 0; joins && i < len(next.Keys); i++ {
-			candidates = append(candidates, c.holder(&next.Keys[i]).ID)
+			candidates = append(candidates, c.holder(next.Keys[i]).ID)
 		}
 	}
 }
@@ -79,7 +78,7 @@ func (c *Txns) holder(h *LockedKey) *Op {
 // canLeadBatch reports whether other transactions may join t, which requires that t can no longer fail on
 // its own.
 func (c *Txns) canLeadBatch(t *Txn) bool {
-	if len(t.FlushedDBs) > 0 || c.Failed {
+	if len(t.FlushedDBs) > 0 || c.Failed || len(t.Keys) > maxWindow {
 		return false
 	}
 	for i := range t.Keys {
@@ -93,11 +92,11 @@ func (c *Txns) canLeadBatch(t *Txn) bool {
 // canJoin reports whether next waits only for keys of t, has read enough of all its records, and costs at
 // most left.
 func (c *Txns) canJoin(t, next *Txn, left int64) bool {
-	if next.Lead == noOp || next.alone || next.CreatedBytes > 0 || next.totalCost(&command.Reply{}) > left {
+	if next.Lead == noOp || next.alone || next.long != nil || next.totalCost(&command.Reply{}) > left {
 		return false
 	}
 	for i := range next.Keys {
-		h := &next.Keys[i]
+		h := next.Keys[i]
 		o := c.holder(h)
 		switch {
 		case o == nil:
@@ -109,8 +108,8 @@ func (c *Txns) canJoin(t, next *Txn, left int64) bool {
 		case o.Txn != t || o.Pending.Empty() || o.Pending.First.Txn != next:
 			return false
 		default:
-			k := &t.Keys[o.KeyIndex]
-			if k.Needs < h.Needs && k.Record.Writes == 0 || k.Record.Length > wire.LargeValue {
+			k := t.Keys[o.KeyIndex]
+			if k.Record.Known() < h.Needs || k.Record.Length > wire.LargeValue {
 				return false
 			}
 			if head := k.Record.Head(); k.Record.Live && !head.LiveAt(c.Time.Expiry) {
@@ -125,8 +124,8 @@ func (c *Txns) canJoin(t, next *Txn, left int64) bool {
 func (c *Txns) tryJoin(t, next *Txn) bool {
 	n, r := len(next.Keys), c.request(next)
 	for i := range next.Keys {
-		if h := &next.Keys[i]; h.Op != noOp {
-			c.beginRecord(h)
+		if h := next.Keys[i]; h.Op != noOp {
+			c.beginRecord(h, c.Time.Expiry)
 		} else {
 			h.Record, h.Undone = t.Keys[c.holder(h).KeyIndex].Record.Fork(), false
 		}
@@ -142,11 +141,11 @@ func (c *Txns) tryJoin(t, next *Txn) bool {
 	r.Reply, r.Notifications = reply, next.Notifications
 	c.reportChanges(next)
 	for i := range next.Keys {
-		h := &next.Keys[i]
+		h := next.Keys[i]
 		o := c.holder(h)
 		if h.Op != noOp {
 			o.Txn, o.KeyIndex = t, int32(len(t.Keys))
-			t.Keys = append(t.Keys, *h)
+			t.appendKey(h)
 			h.Op = noOp
 			continue
 		}
@@ -167,7 +166,7 @@ func (c *Txns) tryJoin(t, next *Txn) bool {
 func (c *Txns) fitsUnreserved(t *Txn) bool {
 	fits := c.reserveCapacity(t) == fault.OK
 	for i := range t.Keys {
-		if o := c.holder(&t.Keys[i]); o.Reserved > 0 {
+		if o := c.holder(t.Keys[i]); o.Reserved > 0 {
 			c.Hints.Buffer.Unreserve(&o.Write)
 			fits = false
 		}

@@ -18,7 +18,7 @@ func (c *Txns) needsWrite(o *Op, rec *command.Record) bool {
 // reserveCapacity checks that all of t's changes fit, and reserves buffer space for them.
 func (c *Txns) reserveCapacity(t *Txn) fault.Kind {
 	for i := range t.Keys {
-		rec, o := &t.Keys[i].Record, c.holder(&t.Keys[i])
+		rec, o := &t.Keys[i].Record, c.holder(t.Keys[i])
 		if !c.needsWrite(o, rec) {
 			continue
 		}
@@ -35,7 +35,7 @@ func (c *Txns) reserveCapacity(t *Txn) fault.Kind {
 func (c *Txns) reportChanges(t *Txn) {
 	visible := c.request(t).Origin != FromMaintenance
 	for i := range t.Keys {
-		h := &t.Keys[i]
+		h := t.Keys[i]
 		c.Work.reportChange(c.holder(h), &h.Record, visible && (h.Undone || h.Record.Modified()))
 	}
 }
@@ -43,7 +43,9 @@ func (c *Txns) reportChanges(t *Txn) {
 // commit writes the changes of t, and of the transactions batched with it, under one version. If several
 // keys are involved, hints for all replicas first go to the journal in one atomic batch, so a crash leaves
 // all records or none.
-func (c *Txns) commit(t *Txn, lead *Op) {
+func (c *Txns) commit(t *Txn, lead *Op, reply command.Reply) {
+	r := lead.Served.First
+	r.Reply, r.Notifications, lead.pages = reply, t.Notifications, pageWaits{}
 	k := c.reserveCapacity(t)
 	if len(t.FlushedDBs) > 0 && c.Failed {
 		k = fault.Busy
@@ -126,7 +128,7 @@ func (c *Txns) startWrites(t *Txn, writes []*Op) (commitSeq uint64) {
 // could leave it on one server, from which it would surface after the keys that it depends on have changed.
 func (c *Txns) involvesOtherKeys(t *Txn) bool {
 	watchesOthers := func(s *Txn) bool {
-		return s.Watched && c.Work.Watches.hasOtherKey(c.request(s).Conn, &t.Keys[0])
+		return s.Watched && c.Work.Watches.hasOtherKey(c.request(s).Conn, t.Keys[0])
 	}
 	return len(t.Keys) > 1 || watchesOthers(t) || slices.ContainsFunc(t.Batched, watchesOthers)
 }

@@ -17,7 +17,9 @@ func (c *Txns) endKey(o *Op) {
 	}
 	t.Keys[o.KeyIndex].Op = noOp
 	if t.Keys[o.KeyIndex].prefetched && !t.Ran {
-		o.Txn = nil
+		if o.Txn = nil; t.running() {
+			t.long.run.Cancel(fault.OK, "")
+		}
 		c.countReadyKey(t)
 		return
 	}
@@ -25,7 +27,7 @@ func (c *Txns) endKey(o *Op) {
 	lead.WaitSeq = max(lead.WaitSeq, o.WaitSeq)
 	switch {
 	case !lead.MaybeSent && o.Fault != fault.OK:
-		c.rounds.fail(lead, o.Fault)
+		c.abort(t, o.Fault, "")
 		return
 	case o.Fault != fault.OK:
 		t.Fault = fault.Unknown
@@ -60,7 +62,7 @@ func (c *Txns) endKeyEarly(o *Op) {
 	if t == nil || !o.New || o.Lost || o.Hinted != all || t.Lead == noOp {
 		return
 	}
-	if len(o.Value) <= wire.LargeValue && c.Work.Ops.Get(t.Lead).Charged == 0 {
+	if len(o.Value) <= wire.LargeValue && t.memory.granted == 0 {
 		c.endKey(o)
 		o.Txn = nil
 	}
@@ -76,6 +78,8 @@ func (c *Txns) unlockKey(o *Op) {
 func (c *Txns) endTxn(lead *Op) {
 	t := lead.Txn
 	t.Lead = noOp
+	c.Work.Long.remove(t)
+	c.Work.setCharge(t, 0)
 	if lead.Fault == fault.OK {
 		for _, db := range t.FlushedDBs {
 			c.Hints.BroadcastFlush(db)

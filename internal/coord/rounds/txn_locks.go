@@ -1,11 +1,6 @@
 package rounds
 
-import (
-	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/kv/fault"
-	"github.com/distributedstorage/ds/internal/kv/wire"
-)
+import "github.com/distributedstorage/ds/internal/kv/fault"
 
 // A transaction whose script accesses unlocked keys extends its locks: it keeps those that it has, and waits
 // for the new ones. Deadlocks are prevented by age, as in wound-wait:
@@ -13,7 +8,7 @@ import (
 //   - Every key queue lists its transactions from the oldest to the youngest. An extension inserts its
 //     requests accordingly. A transaction that is not overtakable (pipeline_order.go) counts as the oldest.
 //   - A transaction that still waits for keys yields a lock that an older one requests. It gets the key back
-//     before the requests that were queued behind it.
+//     before the requests that were queued behind it. A long run may have used the key, so it starts again.
 //
 // So a transaction waits only for older ones, and for those that wait for no key. Nothing starves, because
 // only older transactions overtake, and the oldest never yields.
@@ -21,68 +16,62 @@ import (
 // Rejected: unlocking all keys and queuing again. A job queue derives each job's key from a counter. While
 // one script queued for job 7, the next would take that number, and both would need another key.
 
-// maxExtensions limits how often a transaction extends its locks while the records that it has read stay
-// locked. So only a script's own chain of dependent keys can reach the limit.
-const maxExtensions = 63
+// maxExtensions limits how often ordinary runs extend a transaction's locks, and with it the speculation of
+// txn_prefetch.go. Then a long run takes over.
+const maxExtensions = 4
 
-const errNewKeys = "ERR the script accesses different keys on each run: declare them all in KEYS"
-
-// extendLocks requests the keys that t's last run has added, from index held on. t runs again when it has
-// them all.
-func (c *Txns) extendLocks(t *Txn, lead *Op, held int) {
-	t.FlushedDBs = nil
-	switch t.extensions++; {
-	case t.countOwnKeys() > step.MaxKeys:
-		lead.Served.First.Reply = command.Reply{Kind: command.Error, Text: step.ErrTooManyKeys}
-		c.rounds.finish(lead)
-		return
-	case t.extensions > maxExtensions:
-		lead.Served.First.Reply = command.Reply{Kind: command.Error, Text: errNewKeys}
-		c.rounds.finish(lead)
-		return
-	case c.Work.Requests.Live+len(t.Keys)-held > c.Config.MaxOperations:
-		c.rounds.fail(lead, fault.Busy)
-		return
-	case c.mayPassWaiting(t):
+// extendLocks requests the keys that t's ordinary run has added, and those that the scripts behind it will
+// probably need.
+func (c *Txns) extendLocks(t *Txn, lead *Op) {
+	t.extensions, lead.pages = t.extensions+1, pageWaits{}
+	if c.mayPassWaiting(t) {
 		c.suspend(t, lead)
 		return
 	}
-	c.choosePrefetches(t, held)
-	c.Work.FreeMemory(lead) // a transaction that waits for a key holds no memory: see LargeMemory
-	t.Admitted, t.Large = false, 0
-	t.Left = len(t.Keys) - held + 1 // the extra count keeps t from running inside the loops
-	for i := held; i < len(t.Keys); i++ {
-		c.queueByAge(t, i)
-	}
-	for i := range t.Keys {
-		t.Keys[i].Record = command.Record{}
-	}
-	for i := range t.Keys {
-		o := c.holder(&t.Keys[i])
-		if o != nil && (c.mustYield(o) || i < held && t.Lead != noOp && o.holdsLargeValueOf(t)) {
-			c.yieldKey(o)
-		}
-	}
-	c.Work.Memory.Admit()
+	c.choosePrefetches(t)
+	c.lockAndRerun(t)
+}
+
+// lockAndRerun discards t's run and requests the keys that it has added. t runs again when it has them all.
+func (c *Txns) lockAndRerun(t *Txn) {
+	t.discardRun(len(t.Keys))
+	t.Left++ // keeps t from running before the end of this function
+	c.requestNewKeys(t)
+	c.yieldContested(t)
 	c.countReadyKey(t)
 }
 
-// holdsLargeValueOf reports whether o locks a key for t, and has read a large value.
-func (o *Op) holdsLargeValueOf(t *Txn) bool {
-	return o.Txn == t && o.Phase == PhaseLocked && len(o.ReadValue) > wire.LargeValue
+// requestNewKeys requests the keys from t.held on, and takes them from younger transactions that wait.
+func (c *Txns) requestNewKeys(t *Txn) {
+	from := t.held
+	t.held, t.Left = len(t.Keys), t.Left+len(t.Keys)-from
+	for i := from; i < t.held; i++ {
+		c.queueByAge(t, i)
+	}
+	for _, h := range t.Keys[from:] {
+		if o := c.holder(h); o != nil && c.mustYield(o) {
+			c.yieldKey(o)
+		}
+	}
 }
 
-// countReadyKey records that t waits for one key fewer, and runs t if that was the last.
-func (c *Txns) countReadyKey(t *Txn) {
-	if t.Left--; t.Left == 0 && t.Lead != noOp {
-		c.runTxn(t)
+// yieldContested yields the keys of t that older transactions have requested. Call it when t begins to wait.
+func (c *Txns) yieldContested(t *Txn) {
+	if !t.contested || t.Left == 0 {
+		return
+	}
+	t.contested = false
+	for _, h := range t.Keys {
+		if h.Op != noOp && t.Lead != noOp && c.mustYield(c.holder(h)) {
+			c.yieldKey(c.holder(h))
+		}
 	}
 }
 
 // newLockRequest returns a request for the key t.Keys[index].
 func (c *Txns) newLockRequest(t *Txn, index int) *Request {
-	h, r := &t.Keys[index], c.Work.Requests.Alloc()
-	r.Origin, r.DB, r.Hash, r.Partition = FromLock, h.DB, h.Hash, h.Hash.Partition()
+	h, r := t.Keys[index], c.Work.Requests.Alloc(FromLock)
+	r.DB, r.Hash, r.Partition = h.DB, h.Hash, h.Hash.Partition()
 	r.Key = append(r.Key[:0], h.Key...)
 	r.Txn, r.KeyIndex, r.overtakable = t, int32(index), t.ticket != 0
 	return r
@@ -91,10 +80,13 @@ func (c *Txns) newLockRequest(t *Txn, index int) *Request {
 // queueByAge requests the key t.Keys[index], ahead of all younger transactions. If the key's holder may have
 // to yield it, the request also precedes the commands that wait behind that holder.
 func (c *Txns) queueByAge(t *Txn, index int) {
-	r, o := c.newLockRequest(t, index), c.holder(&t.Keys[index])
+	r, o := c.newLockRequest(t, index), c.holder(t.Keys[index])
 	if o == nil {
 		c.rounds.Enqueue(r)
 		return
+	}
+	if o.Txn != nil && o.Txn.ticket > t.ticket {
+		o.Txn.contested = true
 	}
 	older := func(r *Request) bool { return r.Txn != nil && r.Txn.ticket < t.ticket }
 	if o.Pending.Empty() || older(o.Pending.Last) {
@@ -114,7 +106,7 @@ func (c *Txns) queueByAge(t *Txn, index int) {
 // waits for other keys.
 func (c *Txns) mustYield(o *Op) bool {
 	t, next := o.Txn, o.Pending.First
-	if t == nil || o.Phase != PhaseLocked || t.Lead == noOp || t.Ran || t.Admitted || t.Left == 0 {
+	if t == nil || o.Phase != PhaseLocked || t.Lead == noOp || t.Ran || t.Left == 0 {
 		return false
 	}
 	return next != nil && next.Txn != nil && next.Txn.ticket < t.ticket
@@ -122,10 +114,13 @@ func (c *Txns) mustYield(o *Op) bool {
 
 // yieldKey unlocks o's key and requests it again, unless it was only prefetched.
 func (c *Txns) yieldKey(o *Op) {
-	t, h := o.Txn, &o.Txn.Keys[o.KeyIndex]
-	if c.mustYield(o) {
-		t.extensions = 0 // the record may change, and with it the keys that the script needs
+	t, h := o.Txn, o.Txn.Keys[o.KeyIndex]
+	if t.running() {
+		t.contested = true // it yields once the run is unwound
+		t.long.run.Cancel(fault.OK, "")
+		return
 	}
+	t.extensions = 0 // the record may change, and with it the keys that the script needs
 	if !h.prefetched {
 		t.Left++
 		c.queueByAge(t, int(o.KeyIndex))
@@ -136,12 +131,9 @@ func (c *Txns) yieldKey(o *Op) {
 
 // restart reruns a transaction whose batch has failed, or that was suspended. It holds no locks.
 func (c *Txns) restart(t *Txn, lead *Op) {
-	if c.Work.Requests.Live+len(t.Keys) > c.Config.MaxOperations {
-		c.rounds.fail(lead, fault.Busy)
-		return
-	}
-	for i := range t.Keys {
-		t.Keys[i].Record, t.Keys[i].borrowed = command.Record{}, false
+	t.discardRun(len(t.Keys))
+	for _, h := range t.Keys {
+		h.borrowed = false
 	}
 	c.joinQueues(lead, t)
 }

@@ -8,44 +8,48 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
-	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
 // Txn is a transaction in progress: a multi-key command, a MULTI/EXEC block or a script.
 type Txn struct {
-	Lead         OpID // the operation that replies; noOp before the start and after the end
-	Watched      bool // the client watches keys: see Watches
-	Statements   []Statement
-	Keys         []LockedKey // without duplicates
-	Left         int         // keys still to be locked, fetched or written
-	Fault        fault.Kind  // set if a key fails after the first write
-	CreatedBytes int64       // bytes of values created from short arguments
-	Large        int64       // bytes of LargeMemory needed
-	Admitted     bool        // that memory is reserved
+	Lead       OpID // the operation that replies; noOp before the start and after the end
+	Watched    bool // the client watches keys: see Watches
+	Statements []Statement
+	Keys       []*LockedKey // without duplicates
+	Left       int          // keys still to be locked, fetched or written
+	Fault      fault.Kind   // set if a key fails after the first write
 
 	Ran           bool         // the final run is over; only the writes remain
-	Env           command.Env  // the time of the first run, which reruns reuse
+	Env           command.Env  // ordinary runs reuse the time of the first
 	Runs          int          // number of runs
 	FlushedDBs    []kv.DB      // databases that the statements flushed
 	Notifications Notification // changes to publish, if notifications are enabled
 
+	host       commandHost
+	memory     txnMemory
+	window     window
+	long       *longTxn           // nil while its runs are ordinary ones
+	scriptKind command.ScriptKind // command.Builtin if no statement is a client's script
+
 	Batched  []*Txn // transactions batched with this one
-	cost     int64  // sum of Statement.cost
+	work     int64  // sum of Statement.cost and of the work of its ordinary runs
 	retained []*Op  // changed keys that stay locked until the reply: see Txns.retainKey
-	long     bool   // the next run is a long one: see txn_collections.go
 	alone    bool   // it lacked pages beside another transaction, so it joins no batch
 
-	findsKeys  bool   // a command has used a keyFinder
-	foundCost  int    // of the keys that keyFinder has added in this run
 	open       bool   // a script or SORT may access undeclared keys: see pipeline_order.go
+	declared   int    // the prefix of Keys that the statements name
+	held       int    // the prefix of Keys that the current run has locked or requested
 	ticket     uint64 // position among the overtakable transactions, lower is older; 0 for all others
+	contested  bool   // an older transaction may be waiting for one of its keys
 	extensions int    // see maxExtensions
 	lender     *Txn   // the transaction whose keys the current run may borrow: see txn_prefetch.go
 
-	needs       command.Needs  // the minimum to read of every key
-	keyIndexes  map[string]int // index in Keys, by keyName, if there are many: see searchKey
-	maxValue    int64
-	notifyFlags command.Flag // see step.Effects.NotifyFlags
+	needs       command.Needs    // the minimum to read of every key
+	spare       []LockedKey      // memory for further keys
+	keyIndexes  map[keyID]int    // index in Keys, if there are many: see searchKey
+	finalTrees  map[tree.ID]bool // see holdsTree
+	notifyFlags command.Flag     // see step.Effects.NotifyFlags
 }
 
 // Statement is a step.Statement whose keys are indexes in Txn.Keys.
@@ -79,41 +83,56 @@ type LockedKey struct {
 	Record command.Record // the commands' working copy
 	Undone bool           // a command wrote the key, and a later one flushed its database
 
-	prefetched bool // locked for a transaction that may join the batch
+	prefetched bool // locked on a guess: see txn_prefetch.go
 	borrowed   bool // Record is a fork of the lender's, which holds the lock
+
+	read, written int64 // bytes that txnMemory counts for the stored and the new value
 }
 
-// newTxn creates a transaction from a client request. It copies the input, which is valid only during the
-// call. notifyFlags is Effects.NotifyFlags.
-func newTxn(in *step.Input, notifyFlags command.Flag, maxValue int64) *Txn {
-	t := &Txn{Lead: noOp, Watched: in.Watched, Statements: make([]Statement, len(in.Statements)), maxValue: maxValue, notifyFlags: notifyFlags}
-	if slices.ContainsFunc(in.Statements, func(p step.Statement) bool { return p.Script != nil || p.FindsKeys }) {
-		t.needs = command.Value // a script's accesses are unpredictable
-	}
+// keyID identifies a key in a map.
+type keyID struct {
+	db  kv.DB
+	key string
+}
+
+func (h *LockedKey) id() keyID { return keyID{h.DB, string(h.Key)} }
+
+// newTxn creates a transaction from a request. It copies the input, which is valid only during the call.
+// notifyFlags is Effects.NotifyFlags. A transaction above maxBytes is left incomplete, and will be refused.
+func newTxn(in *step.Input, notifyFlags command.Flag, maxBytes int64) *Txn {
+	t := &Txn{Lead: noOp, Watched: in.Watched, Statements: make([]Statement, len(in.Statements)), notifyFlags: notifyFlags}
+	t.memory.limit = maxBytes
 	keys := 0
 	for i := range in.Statements {
-		keys += len(in.Statements[i].Keys)
+		p := &in.Statements[i]
+		if keys, t.open = keys+len(p.Keys), t.open || !p.DeclaresKeys(); p.Script != nil || p.FindsKeys {
+			t.needs = command.Head // its accesses are unpredictable
+		}
+		if p.Script != nil {
+			t.scriptKind = max(t.scriptKind, p.Script.Kind())
+		}
 	}
-	t.Keys = make([]LockedKey, 0, min(keys, maxScannedKeys)) // statements may repeat a key
+	keys = min(keys, maxScannedKeys) // statements may repeat a key
+	t.Keys, t.spare = make([]*LockedKey, 0, keys), make([]LockedKey, keys)
 	for i := range in.Statements {
-		t.Statements[i] = t.Add(&in.Statements[i], in.Shared)
-		t.cost += t.Statements[i].cost()
-		t.open = t.open || !in.Statements[i].DeclaresKeys()
+		t.Statements[i] = t.add(&in.Statements[i], in.Shared)
+		t.work += t.Statements[i].cost()
 	}
-	if t.CreatedBytes <= wire.LargeValue {
-		t.CreatedBytes = 0 // too small to reserve
-	}
+	t.declared = len(t.Keys)
 	return t
 }
 
-// Add adds a command's keys to the transaction and returns its statement. It copies values unless they are
+// add adds a command's keys to the transaction and returns its statement. It copies values unless they are
 // shared (immutable).
-func (t *Txn) Add(from *step.Statement, shared bool) Statement {
+func (t *Txn) add(from *step.Statement, shared bool) Statement {
 	p := Statement{Do: from.Cmd, DB: from.DB, Script: from.Script, Keys: make([]int, 0, len(from.Keys)), Args: make([]command.Args, 0, len(from.Args))}
 	for i, key := range from.Keys {
+		if t.memory.locks > t.memory.limit {
+			break
+		}
 		at := t.keyIndex(from.DBs[i], key)
 		p.Keys = append(p.Keys, at)
-		h := &t.Keys[at]
+		h := t.Keys[at]
 		h.Uses = h.Uses || from.Cmd == nil || !from.Cmd.NoTouch
 		if from.Cmd == nil {
 			continue
@@ -122,12 +141,12 @@ func (t *Txn) Add(from *step.Statement, shared bool) Statement {
 		a.Flags |= t.notifyFlags
 		a.Value = Retain(nil, a.Value, shared)
 		p.Args = append(p.Args, a)
-		t.CreatedBytes += from.Cmd.AllocSize(&a, t.maxValue)
-		needs := from.Cmd.NeedsOf(&a)
-		if !h.set {
+		switch needs := from.Cmd.NeedsOf(&a); {
+		case t.Runs == 0 && !h.set:
+			h.Needs, h.set = max(h.Needs, needs), from.Cmd.RunAll == nil && needs == command.Nothing
+		case t.Runs > 0 && h.Record.Writes == 0: // a command of a script
 			h.Needs = max(h.Needs, needs)
 		}
-		h.set = h.set || from.Cmd.RunAll == nil && needs == command.Nothing
 	}
 	return p
 }
@@ -135,12 +154,21 @@ func (t *Txn) Add(from *step.Statement, shared bool) Statement {
 // keyIndex returns the key's index in Keys, and adds the key if it is new.
 func (t *Txn) keyIndex(db kv.DB, key []byte) int {
 	hash := kv.HashKey(db, key)
-	at := t.searchKey(db, hash, key)
-	if at < 0 {
-		at = len(t.Keys)
-		t.Keys = append(t.Keys, LockedKey{Op: noOp, DB: db, Hash: hash, Key: bytes.Clone(key), Needs: t.needs})
+	if at := t.searchKey(db, hash, key); at >= 0 {
+		return at
 	}
-	return at
+	t.appendKey(&LockedKey{Op: noOp, DB: db, Hash: hash, Key: bytes.Clone(key), Needs: t.needs})
+	return len(t.Keys) - 1
+}
+
+// appendKey adds a copy of h to Keys. Keys never move, because a suspended command refers to their records.
+func (t *Txn) appendKey(h *LockedKey) {
+	if len(t.spare) == 0 {
+		t.spare = make([]LockedKey, min(1+len(t.Keys)/4, maxScannedKeys))
+	}
+	t.spare[0] = *h
+	t.Keys, t.spare = append(t.Keys, &t.spare[0]), t.spare[1:]
+	t.memory.addKey(h)
 }
 
 // maxScannedKeys is the number of keys up to which a linear search is faster than building a map.
@@ -151,66 +179,25 @@ const maxScannedKeys = 128
 func (t *Txn) searchKey(db kv.DB, hash kv.Hash, key []byte) int {
 	if len(t.Keys) <= maxScannedKeys {
 		for i := range t.Keys {
-			if h := &t.Keys[i]; h.Hash == hash && h.DB == db && bytes.Equal(h.Key, key) {
+			if h := t.Keys[i]; h.Hash == hash && h.DB == db && bytes.Equal(h.Key, key) {
 				return i
 			}
 		}
 		return -1
 	}
 	if t.keyIndexes == nil {
-		t.keyIndexes = map[string]int{}
+		t.keyIndexes = map[keyID]int{}
 	}
 	for i := len(t.keyIndexes); i < len(t.Keys); i++ {
-		t.keyIndexes[keyName(t.Keys[i].DB, t.Keys[i].Key)] = i
+		t.keyIndexes[t.Keys[i].id()] = i
 	}
-	if at, known := t.keyIndexes[keyName(db, key)]; known {
+	if at, known := t.keyIndexes[keyID{db, string(key)}]; known {
 		return at
 	}
 	return -1
 }
 
-func keyName(db kv.DB, key []byte) string {
-	return string(append([]byte{byte(db), byte(db >> 8)}, key...))
-}
-
-// Flush applies a FLUSHDB statement to the transaction's records.
-func (t *Txn) Flush(db kv.DB) {
-	if !slices.Contains(t.FlushedDBs, db) {
-		t.FlushedDBs = append(t.FlushedDBs, db)
-	}
-	t.Notifications.AddFlush(db)
-	for i := range t.Keys {
-		if h := &t.Keys[i]; h.DB == db {
-			h.Undone = h.Undone || h.Record.Modified()
-			h.Record.Begin(nil, nil)
-		}
-	}
-}
-
-// Do runs a command on the records of its keys.
-func (t *Txn) Do(p *Statement, rs []*command.Record) command.Reply {
-	if p.Do.FindsKeys != nil {
-		t.Env.Finder = &keyFinder{t: t, db: t.Keys[p.Keys[0]].DB}
-	}
-	if t.notifyFlags == 0 {
-		return p.Do.Do(rs, p.Args, &t.Env, nil)
-	}
-	return p.Do.Do(rs, p.Args, &t.Env, func(key int, c command.Change) {
-		h := &t.Keys[p.Keys[key]]
-		t.Notifications.Add(h.DB, h.Key, c)
-	})
-}
-
-// records returns the records of a statement's keys. They are valid until a key is added.
-func (t *Txn) records(p *Statement) []*command.Record {
-	rs := make([]*command.Record, len(p.Keys))
-	for i, k := range p.Keys {
-		rs[i] = &t.Keys[k].Record
-	}
-	return rs
-}
-
 // wrote reports whether the commands have written a record.
 func (t *Txn) wrote() bool {
-	return slices.ContainsFunc(t.Keys, func(h LockedKey) bool { return h.Record.Writes > 0 })
+	return slices.ContainsFunc(t.Keys, func(h *LockedKey) bool { return h.Record.Writes > 0 })
 }

@@ -27,19 +27,13 @@ import (
 // retryMillis is how long a wait list rests after its key could not be read or written.
 const retryMillis = 100
 
-// waitKey identifies a wait list.
-type waitKey struct {
-	db  kv.DB
-	key string
-}
-
-func (k waitKey) compare(other waitKey) int {
+func (k keyID) compare(other keyID) int {
 	return cmp.Or(cmp.Compare(k.db, other.db), cmp.Compare(k.key, other.key))
 }
 
 // waitList holds the waiters of one key, and what is known about its record.
 type waitList struct {
-	key     waitKey
+	key     keyID
 	hash    kv.Hash
 	idle    list.List // of *place: the waiters without an attempt, in order of arrival
 	waiters int       // including those with an attempt
@@ -62,9 +56,9 @@ type waitList struct {
 
 // openList returns a key's wait list, and creates it if necessary.
 func (s *Waiters) openList(db kv.DB, key []byte) *waitList {
-	l := s.lists[waitKey{db, string(key)}]
+	l := s.lists[keyID{db, string(key)}]
 	if l == nil {
-		l = &waitList{key: waitKey{db, string(key)}, hash: kv.HashKey(db, key), unknown: true}
+		l = &waitList{key: keyID{db, string(key)}, hash: kv.HashKey(db, key), unknown: true}
 		s.lists[l.key] = l
 	}
 	return l
@@ -75,7 +69,7 @@ func (s *Waiters) listOf(o *Op) *waitList {
 	if len(s.lists) == 0 {
 		return nil
 	}
-	return s.lists[waitKey{o.DB, string(o.Key)}]
+	return s.lists[keyID{o.DB, string(o.Key)}]
 }
 
 // markChanged makes the end of the step examine l.
@@ -278,7 +272,7 @@ func (c *Rounds) serveList(l *waitList) (stalled bool) {
 			return true
 		case p == nil:
 			return false
-		case c.Work.Requests.Live+attemptRequests > c.Config.MaxOperations:
+		case c.Work.Requests.Load()+attemptRequests > c.Config.MaxOperations:
 			return true
 		case !p.waiter.moves() || l.elements == 0 && l.moving == 0:
 			c.probe(l, p.waiter.blocked)
@@ -327,7 +321,7 @@ func (c *Rounds) startMove(p *place) {
 	p.list.moving++
 	c.Txns.Start(r)
 	for i := 0; w.blocked && i < len(t.Keys); i++ {
-		if o := c.Txns.holder(&t.Keys[i]); o != nil && o.New && !o.Pending.Empty() && o.Pending.Last.Txn == t {
+		if o := c.Txns.holder(t.Keys[i]); o != nil && o.New && !o.Pending.Empty() && o.Pending.Last.Txn == t {
 			o.Pending.promoteLast()
 		}
 	}

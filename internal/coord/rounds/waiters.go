@@ -29,7 +29,7 @@ import (
 // Waiters holds the clients that run a blocking command.
 type Waiters struct {
 	byConn    map[step.ConnID]*Waiter
-	lists     map[waitKey]*waitList
+	lists     map[keyID]*waitList
 	deadlines step.TimerHeap[*Waiter] // the admitted waiters
 	arrivals  uint64                  // waiters so far
 	keys      int                     // sum over all waiters
@@ -89,7 +89,7 @@ func (c *Work) NewWaiter(r *Request, in *step.Input) bool {
 		return false
 	}
 	if s.byConn == nil {
-		s.byConn, s.lists = map[step.ConnID]*Waiter{}, map[waitKey]*waitList{}
+		s.byConn, s.lists = map[step.ConnID]*Waiter{}, map[keyID]*waitList{}
 	}
 	s.arrivals++
 	r.Waiter = &Waiter{conn: r.Conn, tag: r.Tag, statement: from.Clone(), arrival: s.arrivals, Timer: step.Timer{At: math.MaxInt64, Index: -1}}
@@ -281,7 +281,7 @@ func (c *Work) endAttempt(r *Request, k fault.Kind) (replies bool) {
 
 // isTransient reports whether a blocked client keeps waiting after an attempt has failed with k.
 func isTransient(k fault.Kind) bool {
-	return k == fault.NoServer || k == fault.Busy || k == fault.NoBuffer || k == fault.NoJournal
+	return k == fault.NoServer || k.Prefix() == fault.Busy.Prefix()
 }
 
 // expireWaiters ends the waits that have timed out, and schedules a tick for the next one.

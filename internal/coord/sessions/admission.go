@@ -13,7 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
-// Admission holds requests back, in FIFO order, for five reasons:
+// Admission holds requests back, in FIFO order, for six reasons:
 //
 //  1. No server has ever connected to a router with this journal, so it may be an empty volume that was
 //     mounted by mistake.
@@ -21,6 +21,7 @@ import (
 //  3. The router has just started, and the key's servers have not connected yet.
 //  4. Rebalancing is about to add or drop a replica of the key's partition, which takes milliseconds.
 //  5. An earlier request of the same client could be overtaken (rounds.Stalls).
+//  6. A transaction that lists keys has locked the database (rounds.DatabaseLock).
 //
 // Otherwise no request waits longer than --away-after. Then, in the third case, it proceeds without the
 // servers. In the first two, requests fail with the reason until a server has connected or responded.
@@ -68,7 +69,7 @@ func (c *Admission) Release(p kv.Partition) {
 
 // Enter starts a request or queues it. If it would have to wait beyond the timeout, it fails.
 func (c *Admission) Enter(r *rounds.Request) {
-	if c.Work.Stalls.Delays(r) {
+	if c.Work.Defer(r) {
 		c.Queue = append(c.Queue, r)
 		return
 	}
@@ -89,7 +90,7 @@ func (c *Admission) abandon() { c.Queue, c.TxnPartitions = c.Queue[:0], reqtable
 // enqueue appends a request to the queue.
 func (c *Admission) enqueue(r *rounds.Request) {
 	c.Queue = append(c.Queue, r)
-	c.Work.Stalls.RecordWait(r)
+	c.Work.RecordWait(r)
 	if t := r.Txn; t != nil {
 		for i := range t.Keys {
 			c.TxnPartitions.Add(t.Keys[i].Hash.Partition())
@@ -112,7 +113,7 @@ func (c *Admission) mustWait(r *rounds.Request) bool {
 	case r.Waiter != nil:
 		return r.Waiter.AnyPartition(func(p kv.Partition) bool { return c.blocked.Has(p) || c.TxnPartitions.Has(p) })
 	case t != nil:
-		return slices.ContainsFunc(t.Keys, func(h rounds.LockedKey) bool {
+		return slices.ContainsFunc(t.Keys, func(h *rounds.LockedKey) bool {
 			return c.blocked.Has(h.Hash.Partition()) || c.TxnPartitions.Has(h.Hash.Partition())
 		})
 	}
@@ -159,11 +160,33 @@ func (c *Admission) Blocks(r *rounds.Request) bool {
 	return c.mustWait(r) && (c.blockReason() == fault.OK || c.Time.MonoMillis < c.until)
 }
 
+// HasOvertaken implements rounds.Admission.
+func (c *Admission) HasOvertaken() bool {
+	return slices.ContainsFunc(c.Queue, (*rounds.Request).Overtaken)
+}
+
+// AwaitsServers implements rounds.Admission.
+func (c *Admission) AwaitsServers(p kv.Partition) bool {
+	return c.blocked.Has(p) && !c.held.Has(p) && c.Time.MonoMillis < c.until
+}
+
+// RefuseBehindScript fails the requests that wait for the database lock of a busy script.
+func (c *Admission) RefuseBehindScript() {
+	c.Queue = slices.DeleteFunc(c.Queue, func(r *rounds.Request) bool {
+		k := c.Rounds.Txns.DatabaseFault(r)
+		if k != fault.OK {
+			c.Work.Reply(r, k)
+		}
+		return k != fault.OK
+	})
+}
+
 // ResumeStalled starts the requests whose connections are no longer stalled, and the suspended transactions.
 // Call it at the end of each step.
 func (c *Admission) ResumeStalled() {
 	for again := true; again; {
-		if again = c.Work.Stalls.Expire(); again {
+		released := c.Work.Database.ReleaseIfDone()
+		if again = c.Work.Stalls.Expire() || released; again {
 			c.retryQueue()
 		}
 		again = c.Rounds.Txns.ResumeSuspended() || again
@@ -179,7 +202,7 @@ func (c *Admission) retryQueue() {
 	for _, r := range queue {
 		r.AdmittedAt = c.Time.LastMono // the wait does not count as latency
 		switch {
-		case c.Work.Stalls.Delays(r):
+		case c.Work.Defer(r):
 			c.Queue = append(c.Queue, r)
 		case !c.mustWait(r):
 			c.start(r)

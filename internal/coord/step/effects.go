@@ -151,6 +151,10 @@ const (
 	EventScrubbed           // N = values that the pass has verified: a scrub pass is complete
 	EventUnrepaired         // Server, Partition, N = corrupt values that could not be repaired
 	EventCollectionsEnabled // the store holds its first collection, so earlier releases can no longer run it
+	EventScriptBusy         // N = milliseconds since its start: requests that wait for a script are refused
+	EventScriptKilled       // N as for EventScriptBusy: a client has stopped a script
+	EventScriptTimedOut     // N as for EventScriptBusy: a script has exceeded Config.ScriptMillis
+	EventTxnRefused         // a command, script or transaction has exceeded Config.TxnBytes
 )
 
 // Event is an occurrence to report in logs and metrics.

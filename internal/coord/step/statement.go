@@ -45,15 +45,8 @@ func (p *Statement) Clone() Statement {
 // AllDatabases is the DB of a Statement that flushes all databases.
 const AllDatabases kv.DB = math.MaxUint16
 
-// MaxKeys is the maximum number of keys in a transaction.
-const MaxKeys = 1 << 16
-
-// ErrTooManyKeys is the error for a transaction that exceeds MaxKeys.
-const ErrTooManyKeys = "ERR too many keys: the limit for one command or transaction is 65536"
-
-// NewStatement builds the statement for a command whose arguments were parsed into a. text is the error for
-// the client, or "".
-func NewStatement(cmd *command.Command, argv [][]byte, a *command.Args, db kv.DB) (p Statement, text string) {
+// NewStatement builds the statement for a command whose arguments were parsed into a.
+func NewStatement(cmd *command.Command, argv [][]byte, a *command.Args, db kv.DB) (p Statement) {
 	n := 0
 	for range cmd.KeyIndexes(argv) {
 		n++
@@ -80,8 +73,5 @@ func NewStatement(cmd *command.Command, argv [][]byte, a *command.Args, db kv.DB
 	if a.OtherDB > 0 {
 		p.DBs[1] = kv.DB(a.OtherDB - 1)
 	}
-	if len(p.Keys) > MaxKeys {
-		return p, ErrTooManyKeys
-	}
-	return p, ""
+	return p
 }

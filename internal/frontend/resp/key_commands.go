@@ -44,11 +44,7 @@ func (h *keyHandler) execute(c *call) {
 		h.submitOnKey(c, c.argv[from])
 		return
 	}
-	p, text := step.NewStatement(cmd.keyCommand, c.argv, a, c.client.DB)
-	if text != "" {
-		c.fail(text)
-		return
-	}
+	p := step.NewStatement(cmd.keyCommand, c.argv, a, c.client.DB)
 	op := step.OpMultiKey
 	if waits {
 		op, c.client.wait = step.OpBlocking, waiting
@@ -73,5 +69,5 @@ func (h *keyHandler) newStatement(cmd *commandSpec, argv [][]byte, db kv.DB, dat
 	if text = cmd.keyCommand.ParseArgs(argv, &h.args, databases); text != "" {
 		return stmt, text
 	}
-	return step.NewStatement(cmd.keyCommand, argv, &h.args, db)
+	return step.NewStatement(cmd.keyCommand, argv, &h.args, db), ""
 }

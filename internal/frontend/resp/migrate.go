@@ -90,7 +90,7 @@ func (m *migration) sendRequests(w *requestWriter) {
 	}
 	key := m.keys[0]
 	statement := func(cmd *command.Command, a command.Args) []step.Statement {
-		p, _ := step.NewStatement(cmd, [][]byte{[]byte(cmd.Name), key}, &a, w.client.DB)
+		p := step.NewStatement(cmd, [][]byte{[]byte(cmd.Name), key}, &a, w.client.DB)
 		return []step.Statement{p}
 	}
 	switch m.pending = 1; m.phase {

@@ -18,6 +18,9 @@ const (
 	MaybeReplaced          // the router was paused and may have been replaced
 	NoBuffer               // a server of the key is down or full, and the router cannot buffer more for it
 	Outdated               // the write is the store's first collection, and a process runs a release that has none
+	ScriptBusy             // the request would wait for a script that has exceeded busy-reply-threshold
+	FunctionBusy           // the same for a function
+	NoTxnMemory            // other transactions hold the memory that this one needs
 
 	NumKinds // number of kinds
 )
@@ -27,7 +30,7 @@ func (k Kind) Prefix() string {
 	switch k {
 	case NoServer:
 		return "NOSERVER"
-	case Busy, NoJournal, NoBuffer:
+	case Busy, NoJournal, NoBuffer, ScriptBusy, FunctionBusy, NoTxnMemory:
 		return "BUSY"
 	case Unknown:
 		return "UNKNOWN"
@@ -59,6 +62,12 @@ func (k Kind) Text() string {
 		return "BUSY a server of this key is down or full, and the router cannot buffer more writes for it (limited by its disk, --buffer-cap or --table-budget); nothing was done; bring the server back or raise the limit"
 	case NoJournal:
 		return "BUSY the router's journal failed and has not been reopened yet, nothing was done; try again"
+	case ScriptBusy:
+		return "BUSY Redis is busy running a script. It holds a key that this command needs, and nothing was done; try again, or call SCRIPT KILL"
+	case FunctionBusy:
+		return "BUSY Redis is busy running a script. It holds a key that this command needs, and nothing was done; try again, or call FUNCTION KILL"
+	case NoTxnMemory:
+		return "BUSY other scripts and transactions are using the memory that this one needs (--transaction-budget), nothing was done; try again"
 	case Unknown:
 		return "UNKNOWN the write may have happened"
 	case Corrupt:

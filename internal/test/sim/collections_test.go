@@ -58,7 +58,7 @@ func parseStatement(line string) step.Statement {
 	argv, args := bytes.Fields([]byte(line)), command.Args{}
 	cmd := command.Table[slices.IndexFunc(command.Table, func(c *command.Command) bool { return c.Name == string(argv[0]) })]
 	cmd.ParseArgs(argv, &args, Databases)
-	statement, _ := step.NewStatement(cmd, argv, &args, 0)
+	statement := step.NewStatement(cmd, argv, &args, 0)
 	return statement
 }
 

@@ -80,7 +80,7 @@ func (s *harness) parseStatement(line string) step.Statement {
 		if text := c.ParseArgs(argv, &a, 1); text != "" {
 			s.t.Fatal(text)
 		}
-		p, _ := step.NewStatement(c, argv, &a, 0)
+		p := step.NewStatement(c, argv, &a, 0)
 		return p
 	}
 	s.t.Fatalf("there is no %s", argv[0])
@@ -104,9 +104,16 @@ func (s *harness) send(watched bool, lines ...string) uint64 {
 func (s *harness) want(answer string, lines ...string) {
 	s.t.Helper()
 	tag := s.send(false, lines...)
-	s.Settle()
+	s.finishSlices()
 	if got := s.answers[tag]; got != answer {
 		s.t.Errorf("%.80q is answered %.80q, want %q", lines, got, answer)
+	}
+}
+
+// finishSlices settles the world, and passes time while a long run waits for its next slice.
+func (s *harness) finishSlices() {
+	for s.Settle(); s.Router.Vitals().Slicing; {
+		s.Pass(step.TickInterval)
 	}
 }
 
@@ -154,14 +161,14 @@ func TestMultiKeyLargeValues(t *testing.T) {
 // exceed its limit, although its reply would be short.
 func TestTransactionDoesNotLoadTooManyValues(t *testing.T) {
 	const size = 4 << 20
-	s := newHarness(t, func(c *step.Config) { c.Geometry, c.LargeBytes, c.MaxValue = placement.New(1, 0, 4), size, size })
+	s := newHarness(t, func(c *step.Config) { c.Geometry, c.TxnBytes, c.MaxValue = placement.New(1, 0, 4), 32*size, size })
 	var reads []string
 	for i := range 33 {
 		s.want(fmt.Sprint(size), fmt.Sprint("setrange k", i, " ", size-1, " x"))
 		reads = append(reads, fmt.Sprint("getrange k", i, " -1 -1"))
 	}
 	tag := s.send(false, reads...)
-	if s.Settle(); !strings.Contains(s.answers[tag], "the values exceed") {
+	if s.Settle(); !strings.Contains(s.answers[tag], "--transaction-budget") {
 		t.Errorf("the transaction is answered %.80q", s.answers[tag])
 	}
 	s.want("[x x]", reads[:2]...)
@@ -172,7 +179,7 @@ func TestTransactionDoesNotLoadTooManyValues(t *testing.T) {
 // within the memory budget for large values.
 func TestSetRangeRespectsLargeBudget(t *testing.T) {
 	const budget, length, keys = 10 * wire.LargeValue, 3 * wire.LargeValue, 50
-	s := newHarness(t, func(c *step.Config) { c.LargeBytes = budget })
+	s := newHarness(t, func(c *step.Config) { c.LargeBytes, c.TxnBytes = budget, 16<<20 })
 	for i := range s.Servers {
 		s.Servers[i].HoldIn = true
 	}
@@ -204,15 +211,13 @@ func TestSetRangeRespectsLargeBudget(t *testing.T) {
 		}
 	}
 	var all []string
-	for i := range 2 * maxStep / length {
+	for i := range 16 << 20 / length {
 		all = append(all, fmt.Sprintf("setrange n%d %d x", i, length-1))
 	}
-	s.want("ERR the values exceed 64 MiB in total, the limit for one command or transaction: nothing was done", all...)
+	s.want("ERR the command, script or transaction needs more than 16777216 bytes of memory (--transaction-budget); nothing was done", all...)
 	s.want("nil", "get n0")
 	s.requireIdle()
 }
-
-const maxStep = 64 << 20
 
 func TestMultiKeyWatch(t *testing.T) {
 	s := newHarness(t, nil)

@@ -11,7 +11,7 @@ import (
 )
 
 // scriptSteps is the limit on the operations of a script in these tests.
-const scriptSteps = 10_000_000
+const scriptSteps = 2_000_000
 
 func (s *harness) script(source string, keys []string) step.Statement {
 	code, text := script.Compile([]byte(source))
@@ -48,8 +48,7 @@ func TestScriptNeedsMoreKeys(t *testing.T) {
 	s.want("[1 5 1]", "incr x", "eval : return redis.call('append', 'y', redis.call('incr', 'x') .. '1234')", "del y")
 	s.want("nil", "eval : for i = 1, 99 do redis.call('set', 'c' .. i, 'c' .. i + 1) end")
 	s.want("c51", "eval : local k = 'c1' for i = 1, 50 do k = redis.call('get', k) or k end return k")
-	s.want("ERR the script accesses different keys on each run: declare them all in KEYS",
-		"eval : local k = 'c1' for i = 1, 90 do k = redis.call('get', k) or k end return k")
+	s.want("c91", "eval : local k = 'c1' for i = 1, 90 do k = redis.call('get', k) or k end return k")
 	s.requireIdle()
 }
 

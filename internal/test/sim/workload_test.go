@@ -84,7 +84,7 @@ func (g *workload) recordMSet(value []byte) step.Input {
 	for key := 1; key < len(g.keys); key++ {
 		argv = append(argv, g.addCall(key, set).Key, value)
 	}
-	statement, _ := step.NewStatement(command.MSet, argv, &command.Args{}, 0)
+	statement := step.NewStatement(command.MSet, argv, &command.Args{}, 0)
 	return step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Conn: 1, Tag: tag, Statements: []step.Statement{statement}}
 }
 

@@ -239,7 +239,7 @@ func (c *Core) runStatement(conn step.ConnID, p *step.Statement) command.Reply {
 		}
 		records[i] = by[name]
 	}
-	e.InScript, e.Finder = c.inScript, keyFinder{c, p.DBs}
+	e.InScript, e.Txn = c.inScript, keyFinder{c, p.DBs}
 	reply := p.Cmd.Do(records, p.Args, e, nil)
 	for i, key := range p.Keys {
 		c.storeRecord(dbPartition{p.DBs[i], kv.HashKey(p.DBs[i], key).Partition()}, key, records[i])
@@ -247,11 +247,13 @@ func (c *Core) runStatement(conn step.ConnID, p *step.Statement) command.Reply {
 	return reply
 }
 
-// keyFinder implements command.KeyFinder for a statement whose keys are in dbs.
+// keyFinder implements command.Txn for a statement whose keys are in dbs.
 type keyFinder struct {
 	c   *Core
 	dbs []kv.DB
 }
+
+func (f keyFinder) ReserveReply(int) {}
 
 func (f keyFinder) Find(key []byte) *command.Record {
 	return f.c.loadRecord(dbPartition{f.dbs[0], kv.HashKey(f.dbs[0], key).Partition()}, key)

@@ -19,10 +19,8 @@ func (s scriptStore) Do(do *command.Command, argv [][]byte, db kv.DB) (reply com
 	var a command.Args
 	text := do.ParseArgs(argv, &a, databases)
 	if text == "" {
-		var p step.Statement
-		if p, text = step.NewStatement(do, argv, &a, db); text == "" {
-			return s.c.runStatement(s.conn, &p), 0
-		}
+		p := step.NewStatement(do, argv, &a, db)
+		return s.c.runStatement(s.conn, &p), 0
 	}
 	return command.Reply{Kind: command.Error, Text: text}, 0
 }

@@ -96,7 +96,7 @@ func parseStatement(s *oracle.Statement, first kv.DB) step.Statement {
 	if cmd == command.Watch {
 		a.N = 1 // it replaces the client's earlier watches
 	}
-	p, _ := step.NewStatement(cmd, argv, &a, db)
+	p := step.NewStatement(cmd, argv, &a, db)
 	return p
 }
 

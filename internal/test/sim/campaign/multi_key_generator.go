@@ -82,9 +82,7 @@ func (d *commandGenerator) drawStatement(alone bool) (step.Statement, [][]byte, 
 			continue
 		}
 		db := d.drawDB()
-		if p, text := step.NewStatement(do, argv, &a, db); text == "" {
-			return p, argv, fmt.Sprintf(" %d:%s", db, bytes.Join(argv, []byte(" ")))
-		}
+		return step.NewStatement(do, argv, &a, db), argv, fmt.Sprintf(" %d:%s", db, bytes.Join(argv, []byte(" ")))
 	}
 }
 

@@ -152,6 +152,6 @@ func (t *scenario) doMultiKey(do *command.Command, line string) *oracle.MultiKey
 func parseMultiKey(db kv.DB, do *command.Command, line string) *oracle.MultiKeyCall {
 	argv, a := bytes.Split([]byte(line), []byte(" ")), command.Args{}
 	do.ParseArgs(argv, &a, sim.Databases)
-	p, _ := step.NewStatement(do, argv, &a, db)
+	p := step.NewStatement(do, argv, &a, db)
 	return &oracle.MultiKeyCall{Text: fmt.Sprintf("%d:%s", db, line), In: step.Input{Op: step.OpMultiKey, Statements: []step.Statement{p}}}
 }

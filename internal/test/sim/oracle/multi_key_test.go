@@ -23,7 +23,7 @@ func newMultiKeyCall(began, ended int64, answer string, lines ...string) *MultiK
 			if do.Name == string(argv[0]) {
 				var a command.Args
 				do.ParseArgs(argv, &a, 1)
-				p, _ := step.NewStatement(do, argv, &a, kv.DB(0))
+				p := step.NewStatement(do, argv, &a, kv.DB(0))
 				c.In.Statements = append(c.In.Statements, p)
 			}
 		}

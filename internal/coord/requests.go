@@ -1,0 +1,84 @@
+package coord
+
+import (
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/rounds"
+	"github.com/distributedstorage/ds/internal/coord/status"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+)
+
+// handleRequest processes a client request. It refuses the request if too many are in progress
+// (backpressure) or the router is fenced. Status requests are served here, and all others go through
+// admission.
+func (c *Core) handleRequest(in *step.Input, from rounds.Origin) {
+	switch in.Op {
+	case step.OpReadSnapshot:
+		c.pages.ReadSnapshot(in)
+		return
+	case step.OpDropSnapshot:
+		c.pages.DropSnapshot(in)
+		return
+	case step.OpUnblock:
+		c.work.Unblock(in)
+		return
+	case step.OpKill:
+		n, e := c.rounds.Txns.Kill(command.ScriptKind(in.N)), c.base.Effects
+		e.Replies = append(e.Replies, step.Reply{Code: command.Int, Conn: in.Conn, Tag: in.Tag, N: int64(n)})
+		return
+	case step.OpFlush: // a transaction without keys
+		in = &step.Input{Op: step.OpMultiKey, DB: in.DB, Conn: in.Conn, Tag: in.Tag, Statements: []step.Statement{{DB: in.DB}}}
+	}
+	admin := in.Op >= step.OpServers
+	if c.work.Requests.Load() >= c.base.Config.MaxOperations {
+		c.work.Refuse(in, fault.Busy)
+		return
+	}
+	if c.fencing.Suspended() && !admin {
+		c.work.Refuse(in, fault.NotServing)
+		return
+	}
+	if !c.base.Config.Geometry.HasDB(in.DB) {
+		panic("coord: a request names a database that does not exist")
+	}
+	r := c.work.NewRequest(in, from)
+	switch {
+	case in.Op == step.OpResize:
+		c.rebalancer.handleResize(r)
+		return
+	case in.Op == step.OpScrub:
+		c.handleScrub(r)
+		return
+	case in.Op == step.OpConverged && in.N == 1 && c.base.Config.ReplicatedJournal && c.hints.Table.Len() > 0:
+		r.Before.Seq = c.hints.Versions.Last
+		c.work.AwaitSettled.Push(r)
+		return
+	case admin:
+		c.serveAdmin(r)
+		return
+	case in.Op == step.OpBlocking && !c.work.NewWaiter(r, in):
+		c.work.Reply(r, fault.Busy)
+		return
+	}
+	c.admission.Enter(r)
+}
+
+// serveAdmin serves the requests that need no server.
+func (c *Core) serveAdmin(r *rounds.Request) {
+	b := c.replyBuf[:0]
+	switch r.Op {
+	case step.OpServers:
+		c.rounds.CheckHintsInFlight()
+		r.Reply.Kind, b = step.ReplyServers, status.AppendServers(b, c.peers.ServerList())
+	case step.OpConverged:
+		v := c.healing.ConvergenceStatus()
+		r.Reply.Kind, b = step.ReplyConverged, status.AppendConvergence(b, &v)
+	case step.OpKeyspace:
+		r.Reply.Kind, b = step.ReplyKeyspace, c.peers.AppendKeyspace(b)
+	case step.OpSettled:
+		c.work.Requests.AddBarrier(r)
+		return
+	}
+	c.replyBuf, r.Reply.Bytes = b, b
+	c.work.Reply(r, fault.OK)
+}

@@ -1,0 +1,140 @@
+package rounds
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+)
+
+// A script that has run for Effects.BusyMillis is busy: the requests that wait for it are refused, as in Redis.
+// It ends early only if a client kills it, or after Config.ScriptMillis. Neither leaves an effect, because a
+// run writes no record.
+
+// killTexts are the errors of killed scripts. They begin as in Redis.
+var killTexts = [...]string{
+	command.Eval:     "ERR Script killed by user with SCRIPT KILL... nothing was done",
+	command.Function: "ERR Script killed by user with FUNCTION KILL... nothing was done",
+}
+
+// keysPerMilli lengthens the interval at which the queues of a busy script's keys are examined, so that this
+// takes a few percent of the time.
+const keysPerMilli = 1000
+
+// runsScript reports whether t has a client's script, and can still be stopped.
+func (t *Txn) runsScript() bool { return t.scriptKind != command.Builtin && !t.Ran && t.Lead != noOp }
+
+// computes reports whether t runs a script that waits for neither keys nor memory.
+func (t *Txn) computes() bool { return t.runsScript() && t.running() && !t.long.run.Waiting() }
+
+// busyFault returns the error for the requests that wait for t, or fault.OK if t is not a busy script.
+func (c *Txns) busyFault(t *Txn) fault.Kind {
+	switch after := c.Effects.BusyMillis; {
+	case !t.runsScript() || !t.registered() || after == 0 || c.Time.MonoMillis-t.long.startedAt < after:
+		return fault.OK
+	case t.scriptKind == command.Function:
+		return fault.FunctionBusy
+	}
+	return fault.ScriptBusy
+}
+
+// FindLongScript reports whether a long script may access a database for which match is true. If such a
+// script is busy, k is the error for the requests that wait for it.
+func (c *Txns) FindLongScript(match func(kv.DB) bool) (found bool, k fault.Kind) {
+	for _, t := range c.Work.Long.txns {
+		if k == fault.OK && t.runsScript() && t.uses(match) {
+			found, k = true, c.busyFault(t)
+		}
+	}
+	return found, k
+}
+
+// Kill stops the busy scripts of one kind, or if there is none, the long ones. It returns their number.
+func (c *Txns) Kill(kind command.ScriptKind) int {
+	victims := slices.DeleteFunc(slices.Clone(c.Work.Long.txns), func(t *Txn) bool { return !t.runsScript() || t.scriptKind != kind })
+	if slices.ContainsFunc(victims, func(t *Txn) bool { return c.busyFault(t) != fault.OK }) {
+		victims = slices.DeleteFunc(victims, func(t *Txn) bool { return c.busyFault(t) == fault.OK })
+	}
+	for _, t := range victims {
+		if t.runsScript() { // the end of another may have ended it
+			c.Event(step.Event{Kind: step.EventScriptKilled, N: c.Time.MonoMillis - t.long.startedAt})
+			c.abort(t, fault.OK, killTexts[kind])
+		}
+	}
+	return len(victims)
+}
+
+// Tick stops the scripts that have used up their time, and refuses the requests that wait for busy ones.
+// Scripts that take turns share the elapsed time, so that none fails because of the others.
+func (c *Txns) Tick() {
+	long, now := &c.Work.Long, c.Time.MonoMillis
+	elapsed, sharing := now-long.tickedAt, int64(0)
+	long.tickedAt = now
+	for _, t := range long.txns {
+		if t.computes() {
+			sharing++
+		}
+	}
+	for _, t := range slices.Clone(long.txns) {
+		if l, limit := t.long, c.Config.ScriptMillis; t.computes() && limit > 0 && l.usedMicros < 1000*limit {
+			if l.usedMicros += 1000 * min(elapsed, now-l.startedAt) / max(1, sharing); l.usedMicros >= 1000*limit {
+				c.Event(step.Event{Kind: step.EventScriptTimedOut, N: now - l.startedAt})
+				c.abort(t, fault.OK, fmt.Sprintf("ERR the script exceeded the limit of %d ms (--script-time); nothing was done", limit))
+			}
+		}
+		if k := c.busyFault(t); k != fault.OK && now >= t.long.refuseAt {
+			if t.long.refuseAt == 0 {
+				c.Event(step.Event{Kind: step.EventScriptBusy, N: now - t.long.startedAt})
+			}
+			t.long.refuseAt = now + step.TickInterval + int64(len(t.Keys)/keysPerMilli)
+			c.refuseWaiting(t, k)
+		}
+	}
+}
+
+// refuseWaiting fails the requests that wait for t's keys with k. Those of t's own client keep waiting, since
+// Redis would not have read them yet, and so does background work.
+func (c *Txns) refuseWaiting(t *Txn, k fault.Kind) {
+	conn := c.request(t).Conn
+	var refused Queue
+	for _, h := range t.Keys {
+		if h.Op == noOp {
+			continue
+		}
+		o := c.holder(h)
+		var kept Queue
+		for !o.Pending.Empty() {
+			if r := o.Pending.Pop(); c.mayRefuse(r, conn) {
+				refused.Push(r)
+			} else {
+				kept.Push(r)
+			}
+		}
+		o.Pending = kept
+	}
+	for !refused.Empty() {
+		r := refused.Pop()
+		if r.Origin != FromLock {
+			c.Work.Reply(r, k)
+			continue
+		}
+		waiting := r.Txn
+		if c.Work.Requests.Release(r); waiting.Lead != noOp {
+			c.abort(waiting, k, "")
+		}
+	}
+}
+
+// mayRefuse reports whether a queued request fails instead of waiting for a busy script of conn.
+func (c *Txns) mayRefuse(r *Request, conn step.ConnID) bool {
+	switch r.Origin {
+	case FromClient:
+		return r.Conn != conn
+	case FromLock:
+		return r.Txn.Lead == noOp || c.request(r.Txn).Conn != conn
+	}
+	return r.Origin == FromEviction || r.Cmd == command.Probe
+}

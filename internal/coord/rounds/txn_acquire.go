@@ -1,0 +1,196 @@
+package rounds
+
+import (
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+// Scripts and SORT access keys that their transaction has not locked. Each access passes through acquire. A
+// long run waits there until the key is locked and read, so the cost is at most a round trip for each key.
+//
+// A lookahead saves most of those round trips. It continues as if the new keys were absent, only to learn
+// their names, and its results are discarded. The transaction then reads all those keys at once, and runs
+// again. An ordinary run cannot wait, so it always looks ahead. A long run does so only after its waits have
+// cost more than repeating it would, which keeps the total linear even if every guess is wrong.
+
+const (
+	// roundTripWork is the cost of waiting for a server on the same machine, in the unit of tree.Reader.Charge.
+	roundTripWork = 2048
+	// minWaits is the number of waits for keys before a long run looks ahead.
+	minWaits = 8
+	// lookaheadFactor limits a lookahead to this multiple of the keys that the run is known to need. A script
+	// that searches for an existing key would otherwise never end one.
+	lookaheadFactor = 16
+)
+
+// errUnforeseenKey reveals a bug in command.Script.DeclaresKeys. Locking the key could deadlock.
+const errUnforeseenKey = "ERR internal error: the script accessed an undeclared key unexpectedly; nothing was done"
+
+// lookahead is the state of a long transaction's lookaheads.
+type lookahead struct {
+	active  bool // the current run is looking ahead
+	waits   int  // for keys, in the current run
+	ownKeys int  // keys that the transaction was known to need when the last lookahead began
+	minKeys int  // length of Txn.Keys from which the next may begin
+	work    int  // of the run when the lookahead began
+}
+
+// acquire prepares the records of a command's keys, which are indexes in t.Keys. Those from known on are new.
+func (c *Txns) acquire(t *Txn, keys []int, known int) {
+	if len(t.Keys) > known {
+		c.requireOpen(t)
+		c.ensureMemory(t, 0)
+		switch {
+		case !t.running():
+			t.borrowKeys(known)
+		case !t.looksAhead():
+			c.awaitNewKeys(t)
+		}
+	}
+	var partial []*LockedKey
+	for _, k := range keys {
+		h := t.Keys[k]
+		if h.Record.Known() < h.Needs {
+			partial = append(partial, h)
+		}
+		h.prefetched = h.prefetched && (t.lender != nil || t.guesses())
+	}
+	if len(partial) > 0 {
+		c.completeRecords(t, partial)
+	}
+}
+
+// requireOpen refuses a transaction that was thought to access only its declared keys.
+func (c *Txns) requireOpen(t *Txn) {
+	if !t.open {
+		t.refuse(errUnforeseenKey)
+	}
+}
+
+// looksAhead reports whether a long run continues without its new keys. It starts a lookahead if one is due.
+func (t *Txn) looksAhead() bool {
+	a, work := &t.long.ahead, t.Env.Trees.TotalWork()
+	if !a.active && a.waits >= minWaits && a.waits*roundTripWork >= work && t.held >= a.minKeys {
+		*a = lookahead{active: true, ownKeys: t.countOwnKeys(), minKeys: 2 * t.held, work: work}
+	}
+	t.limitLookahead()
+	return a.active
+}
+
+// limitLookahead ends a long run whose lookahead has found enough keys, or costs more than it saves. Wrong
+// guesses must leave memory for the keys that the script needs.
+func (t *Txn) limitLookahead() {
+	a, found := &t.long.ahead, len(t.Keys)-t.held
+	if !a.active {
+		return
+	}
+	wasteful := t.Env.Trees.TotalWork()-a.work > (minWaits+found)*roundTripWork
+	if wasteful || len(t.Keys) > lookaheadFactor*a.ownKeys || t.memory.used() > t.memory.limit/8*7 {
+		tree.Abort()
+	}
+}
+
+// guesses reports whether t's long run is looking ahead.
+func (t *Txn) guesses() bool { return t.running() && t.long.ahead.active }
+
+// requireExactRun aborts a run that cannot wait, or whose results are void anyway.
+func (t *Txn) requireExactRun() {
+	if !t.running() || t.guesses() {
+		tree.Abort()
+	}
+}
+
+// keepIdleGuesses turns the keys that a long run's lookahead has found into prefetches, or forgets them.
+func (c *Txns) keepIdleGuesses(t *Txn) {
+	guessed := slices.DeleteFunc(t.Keys[t.held:], func(h *LockedKey) bool {
+		if h.prefetched = c.mayPrefetch(h); !h.prefetched {
+			t.memory.forgetKey(h)
+			t.keyIndexes = nil
+		}
+		return !h.prefetched
+	})
+	t.Keys = t.Keys[:t.held+len(guessed)]
+}
+
+// awaitNewKeys suspends a long run until the keys that it has added are locked and read.
+func (c *Txns) awaitNewKeys(t *Txn) {
+	from := t.held
+	for _, h := range t.Keys[from:] {
+		t.long.run.Await(func() bool { return !c.admission.AwaitsServers(h.Hash.Partition()) })
+	}
+	t.long.ahead.waits++
+	c.requestNewKeys(t)
+	c.awaitKeys(t)
+	c.fetchValues(t, t.Keys[from:])
+	for i := from; i < len(t.Keys); i++ {
+		h, now := t.Keys[i], c.Time.Expiry
+		// No other client can have seen a key of a locked database expire, so its clock stands as in Redis, and
+		// a listed key still exists. But the collector may have deleted the pages of an expired collection.
+		if c.Work.Database.locks(t, h.DB) && c.holder(h).foundTree() == nil {
+			now = t.Env.Now
+		}
+		if c.beginLongRecord(t, h, now); slices.Contains(t.FlushedDBs, h.DB) {
+			h.Record.Begin(nil, nil)
+		}
+	}
+}
+
+// awaitKeys suspends a long run until its locks and reads are complete.
+func (c *Txns) awaitKeys(t *Txn) {
+	c.yieldContested(t)
+	t.long.progressAt = c.Time.MonoMillis
+	t.long.run.Await(func() bool { return t.Left == 0 })
+}
+
+// lacksValue reports whether a locked key's value must still be fetched.
+func (c *Txns) lacksValue(h *LockedKey) bool {
+	o := c.Work.Ops.Get(h.Op)
+	return o.Read() && c.reads.lacksValue(o)
+}
+
+// fetchValues suspends a long run until it has the values that it needs of these locked keys.
+func (c *Txns) fetchValues(t *Txn, keys []*LockedKey) {
+	for {
+		var missing []*Op
+		var bytes int64
+		for _, h := range keys {
+			if t.Env.Trees.Charge(c.keyWork() / 8); c.lacksValue(h) {
+				missing, bytes = append(missing, c.holder(h)), bytes+int64(c.holder(h).Found.Length)
+			}
+		}
+		if len(missing) == 0 {
+			return
+		}
+		// The values will probably be copied to a reply. A run that waited for that memory later could lose them.
+		c.ensureMemory(t, max(bytes, min((1+replyCopies)*bytes, t.memory.limit/4*3-t.memory.used())))
+		for _, o := range missing {
+			if o.Txn == t && o.Phase == PhaseLocked { // a key may be named twice
+				t.Left++
+				o.fetchesLarge = true
+				c.pace(t, o, int(o.Found.Length), (*Txns).fetchKey)
+			}
+		}
+		c.awaitKeys(t)
+	}
+}
+
+// completeRecords adds the values to records of which only the heads were read. If a fetch finds another
+// record, such as a write from before a crash, the run starts again.
+func (c *Txns) completeRecords(t *Txn, keys []*LockedKey) {
+	t.requireExactRun()
+	c.fetchValues(t, keys)
+	for _, h := range keys {
+		if c.holder(h).Found != h.Record.Found {
+			tree.Abort()
+		}
+		c.beginLongRecord(t, h, h.Record.ReadAt)
+	}
+}
+
+// readsEagerly reports whether the read of a key asks for a small value that no command needs yet. That
+// saves a script a round trip, but must not exhaust the memory of one that only deletes keys.
+func (t *Txn) readsEagerly() bool {
+	return t.needs != command.Nothing && t.memory.values < t.memory.limit/8
+}

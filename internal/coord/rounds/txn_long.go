@@ -1,0 +1,231 @@
+package rounds
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/pages"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+// A transaction that exceeds the budget of an ordinary run repeats its statements as a long run: a coroutine
+// that keeps the locks, and is suspended for keys, values, memory, pages and checkpoints, and after each time
+// slice. Then it commits as usual. So a script of a minute, or SUNIONSTORE of millions of members, is atomic,
+// and delays only the clients of its keys.
+//
+// Rejected: a state machine for each long command, which would not help scripts and transactions.
+
+// longTxn is the state of a transaction whose runs are long ones.
+type longTxn struct {
+	run       *pages.LongRun         // nil between runs
+	trees     map[tree.ID]*LockedKey // the key in which the run has found each tree
+	listings  []*listing
+	ahead     lookahead
+	preempted bool // the run was cancelled to release its memory
+
+	lists    bool // it needs the lock on database
+	database kv.DB
+
+	registered bool  // it is in LongTxns
+	usedMicros int64 // counts against Config.ScriptMillis
+
+	// Times in monotonic milliseconds.
+	startedAt  int64 // its registration
+	progressAt int64 // when it last got a key, or began to wait for one
+	refuseAt   int64 // the next call of refuseWaiting; 0 before the first
+}
+
+// LongTxns lists the transactions from their first long run until they end or are suspended.
+type LongTxns struct {
+	txns     []*Txn // oldest first
+	tickedAt int64  // in monotonic milliseconds
+}
+
+// CountScripts returns the number of long scripts.
+func (l *LongTxns) CountScripts() (n int) {
+	for _, t := range l.txns {
+		if t.runsScript() {
+			n++
+		}
+	}
+	return n
+}
+
+func (l *LongTxns) add(t *Txn, now int64) {
+	if !t.registered() {
+		l.txns, t.long.registered, t.long.startedAt = append(l.txns, t), true, now
+	}
+}
+
+func (l *LongTxns) remove(t *Txn) {
+	if t.registered() {
+		l.txns, t.long.registered = slices.DeleteFunc(l.txns, func(other *Txn) bool { return other == t }), false
+	}
+}
+
+// makeLong makes all further runs of t long ones.
+func (t *Txn) makeLong() {
+	if t.long == nil {
+		t.long = &longTxn{}
+	}
+}
+
+func (t *Txn) registered() bool { return t.long != nil && t.long.registered }
+
+// running reports whether t has a long run, which may be suspended.
+func (t *Txn) running() bool { return t.long != nil && t.long.run != nil }
+
+// refuse ends the current run, and the transaction with an error. A run whose results may be void is merely
+// aborted.
+func (t *Txn) refuse(text string) {
+	t.requireExactRun()
+	t.long.run.Cancel(fault.OK, text)
+	tree.Abort()
+}
+
+// takeOver turns the first queued command of a round into a transaction with a long run. The round's
+// operation becomes its lock, so the command keeps its place.
+func (c *Txns) takeOver(o *Op) {
+	r := o.Pending.Pop()
+	p := step.Statement{Cmd: r.Cmd, Keys: [][]byte{r.Key}, DBs: []kv.DB{r.DB}, Args: []command.Args{r.Args}}
+	t := newTxn(&step.Input{Statements: []step.Statement{p}, Shared: true}, r.Args.Flags&(command.Notify|command.NotifyNew), c.Config.TxnBytes)
+	r.Txn, t.Left, t.long, t.Keys[0].Op = t, 1, &longTxn{}, o.ID
+	c.newLead(r)
+	c.Work.Memory.Return(&o.Charged) // the transaction accounts for the value
+	o.Kind, o.Txn, o.KeyIndex, o.pages = KindLocked, t, 0, pageWaits{}
+	c.keyReady(o)
+	c.Work.Memory.Admit()
+}
+
+// runLong runs t's statements as a long run.
+func (c *Txns) runLong(t *Txn, lead *Op) {
+	l, flushes := t.long, c.Work.flushCount
+	c.Work.Long.add(t, c.Time.MonoMillis)
+	t.held, lead.pages = len(t.Keys), pageWaits{}
+	l.trees, l.ahead = map[tree.ID]*LockedKey{}, lookahead{minKeys: l.ahead.minKeys}
+	keyOf := func(id tree.ID) pages.Key { return cmp.Or(l.trees[id], t.Keys[0]).name() }
+	var reply command.Reply
+	var completed bool
+	trees := &tree.Reader{Cache: c.Work.Pages.Cache}
+	l.run = c.Work.Pages.RunLong(trees, keyOf, func(run *pages.LongRun) {
+		c.beginLongRun(t, trees)
+		var refusal string
+		if reply, refusal = c.runStatements(t, trees); refusal != "" {
+			t.refuse(refusal)
+		}
+		t.requireExactRun()
+		t.moveAnchors(run)
+		completed = true
+	}, func(run *pages.LongRun) {
+		l.run, l.trees, l.listings = nil, nil, nil
+		switch {
+		case run.Fault != fault.OK || run.Refusal != "":
+			c.abort(t, run.Fault, run.Refusal)
+		case completed && !c.outdated(t, flushes, &reply):
+			c.commit(t, lead, reply)
+		default:
+			c.repeatLong(t, lead)
+		}
+	})
+}
+
+// beginLongRun waits until t's statements can start, and initializes its records.
+func (c *Txns) beginLongRun(t *Txn, trees *tree.Reader) {
+	t.Env.Trees = trees
+	if t.open {
+		t.long.run.Await(func() bool { return !c.admission.HasOvertaken() })
+	}
+	if c.mayPassWaiting(t) {
+		tree.Abort()
+	}
+	t.awaitGrant() // after a preemption
+	c.fetchValues(t, t.Keys)
+	t.Env = c.Env()
+	c.Work.Database.beginRun(t)
+	for _, h := range t.Keys {
+		t.long.run.EndCommand()
+		trees.Charge(c.keyWork() / 8)
+		c.beginLongRecord(t, h, t.Env.Now)
+	}
+}
+
+// beginLongRecord is beginRecord for a long run.
+func (c *Txns) beginLongRecord(t *Txn, h *LockedKey, now int64) {
+	if c.beginRecord(h, now); h.Record.Tree() != 0 {
+		t.long.trees[h.Record.Tree()] = h
+	}
+}
+
+// repeatLong discards a long run that was aborted or is outdated, and prepares the next.
+func (c *Txns) repeatLong(t *Txn, lead *Op) {
+	switch l := t.long; {
+	case c.lacksDatabase(t):
+		c.suspend(t, lead)
+		return
+	case l.preempted:
+		l.preempted = false
+		c.shrink(t)
+	case l.ahead.active:
+		c.keepIdleGuesses(t)
+	default:
+		t.discardRun(t.held)
+	}
+	t.long.progressAt = c.Time.MonoMillis
+	c.lockAndRerun(t)
+}
+
+// outdated reports whether something that locks do not prevent has happened during t's long run: one of its
+// databases was flushed, or a key that it has listed or that its client watches was written. flushes is
+// Work.flushCount at its start.
+func (c *Txns) outdated(t *Txn, flushes uint64, reply *command.Reply) bool {
+	if l := &c.Work.Database; l.owner == t && l.changed {
+		return true
+	}
+	if t.Watched && reply.Kind != command.Nil && c.watchBroken(t) {
+		return true
+	}
+	return c.Work.flushCount != flushes && slices.ContainsFunc(t.Keys, func(h *LockedKey) bool { return c.Work.flushedAt[h.DB] > flushes })
+}
+
+// moveAnchors rewrites the anchor of each tree that is now in another key than its anchor may name.
+func (t *Txn) moveAnchors(run *pages.LongRun) {
+	for i, h := range t.Keys {
+		id := h.Record.Tree()
+		switch from := t.long.trees[id]; {
+		case id == 0 || from == h:
+		case from != nil:
+			run.MoveAnchor(id, from.name(), h.name())
+		case i > 0 && run.Anchored(id):
+			run.MoveAnchor(id, h.name())
+		}
+	}
+}
+
+func (h *LockedKey) name() pages.Key { return pages.Key{DB: h.DB, Name: h.Key} }
+
+// holdsTree reports whether one of t's final records has the tree.
+func (t *Txn) holdsTree(id tree.ID) bool {
+	if t.finalTrees == nil {
+		t.finalTrees = map[tree.ID]bool{}
+		for _, h := range t.Keys {
+			t.finalTrees[h.Record.Tree()] = true
+		}
+	}
+	return t.finalTrees[id]
+}
+
+// OnFlush is called when a database is flushed.
+func (c *Work) OnFlush(db kv.DB) {
+	if c.flushedAt == nil {
+		c.flushedAt = map[kv.DB]uint64{}
+	}
+	c.flushCount++
+	c.flushedAt[db] = c.flushCount
+	c.Watches.Flush(db)
+	c.Waiters.readers.wakeWhere(func(l *readerList) bool { return l.key.db == db })
+	c.Pages.OnFlush()
+}

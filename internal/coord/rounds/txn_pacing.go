@@ -1,0 +1,92 @@
+package rounds
+
+import "slices"
+
+// A large transaction locks all its keys at once, but reads and writes only a window of them at a time.
+// Otherwise it would overflow the servers' lanes and miss their deadlines, and other clients would queue
+// behind it.
+
+const (
+	// maxWindow is the number of small requests that one transaction may have in flight.
+	maxWindow = 1024
+	// bytesPerRequest is how many bytes of a value count as one more request.
+	bytesPerRequest = 8 << 10
+)
+
+// window holds back the requests of one transaction.
+type window struct {
+	inFlight int // sum of weights
+	backlog  []pacedOp
+}
+
+// pacedOp is an operation that has yet to send its requests.
+type pacedOp struct {
+	o      *Op
+	weight int
+	send   func(*Txns, *Op)
+}
+
+func (c *Txns) windowSize() int { return max(2, min(maxWindow, c.Config.LaneOperations/4)) }
+
+// pace calls send, which transfers about this many bytes for o, as soon as t's window has room.
+func (c *Txns) pace(t *Txn, o *Op, bytes int, send func(*Txns, *Op)) {
+	w, p := &t.window, pacedOp{o, 1 + bytes/bytesPerRequest, send}
+	if len(w.backlog) == 0 && w.inFlight < c.windowSize() {
+		c.enterWindow(w, p)
+		return
+	}
+	if len(w.backlog) == 0 {
+		c.Work.addWindow(w)
+	}
+	o.Phase, w.backlog = PhaseWindow, append(w.backlog, p)
+}
+
+func (c *Txns) enterWindow(w *window, p pacedOp) {
+	w.inFlight += p.weight
+	p.o.window, p.o.weight = w, int32(p.weight)
+	p.send(c, p.o)
+}
+
+// leaveWindow records that o's requests have ended.
+func (o *Op) leaveWindow() {
+	if o.window != nil {
+		o.window.inFlight -= int(o.weight)
+		o.window = nil
+	}
+}
+
+// advanceWindows sends the requests for which there is room now.
+func (c *Txns) advanceWindows() {
+	for i := 0; i < len(c.Work.windows); i++ { // sending may add windows
+		for w := c.Work.windows[i]; len(w.backlog) > 0 && w.inFlight < c.windowSize(); {
+			p := w.backlog[0]
+			w.backlog = w.backlog[1:]
+			c.enterWindow(w, p)
+		}
+	}
+	c.Work.dropIdleWindows()
+}
+
+func (c *Work) addWindow(w *window) { c.windows = append(c.windows, w) }
+
+func (c *Work) dropIdleWindows() {
+	c.windows = slices.DeleteFunc(c.windows, func(w *window) bool { return len(w.backlog) == 0 })
+}
+
+func (c *Txns) readKey(o *Op) {
+	if o.Txn.Lead == noOp {
+		c.unlockKey(o)
+		return
+	}
+	c.reads.startRead(o)
+}
+
+func (c *Txns) fetchKey(o *Op) {
+	if o.Txn.Lead == noOp {
+		c.unlockKey(o)
+		return
+	}
+	c.reads.fetchNow(o)
+}
+
+func (c *Txns) writeKey(o *Op) { c.writes.replicate(o, c.AllCopies(o.Partition()), 0) }

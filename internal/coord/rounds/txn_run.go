@@ -1,0 +1,254 @@
+package rounds
+
+import (
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+// A run executes a transaction's statements on working copies of its records, and has no other effect. So it
+// can be discarded and repeated.
+//
+// An ordinary run takes a few milliseconds at most, and never waits. If it lacks pages or keys, the
+// transaction gets them all at once and runs again. If that is not enough, the same code runs as a coroutine,
+// which can wait: see txn_long.go.
+
+const (
+	// keysPerRun is the number of accesses to keys that use up the budget of an ordinary run.
+	keysPerRun = 2048
+	// bytesPerWork is the number of copied bytes that cost one unit of tree.Reader.Charge, as an operation of a
+	// script does.
+	bytesPerWork = 512
+)
+
+// keyWork returns the cost of a command for each of its keys, in the unit of tree.Reader.Charge.
+func (c *Txns) keyWork() int { return c.Config.Trees.Work / keysPerRun }
+
+// runOrdinary runs t's statements without waiting. If valid is false, the results are void: the run was
+// aborted, or it lacked the pages in trees.Missing.
+func (c *Txns) runOrdinary(t *Txn, trees *tree.Reader) (reply command.Reply, refusal string, valid bool) {
+	if t.held = len(t.Keys); t.Runs == 0 {
+		t.Env = c.Env()
+	}
+	completed := tree.Run(func() { reply, refusal = c.runStatements(t, trees) })
+	if t.work += int64(trees.Work()); !completed && t.lender == nil {
+		t.makeLong()
+	}
+	return reply, refusal, completed && !trees.Lacks()
+}
+
+// rerun discards a void ordinary run of t, and repeats it when that is possible.
+func (c *Txns) rerun(t *Txn, lead *Op, trees *tree.Reader) {
+	t.discardRun(t.held)
+	waits := t.long == nil && c.Work.loadPages(&lead.pages, trees, func(absent bool, k fault.Kind) {
+		if k != fault.OK {
+			c.rounds.fail(lead, k)
+			return
+		}
+		if absent {
+			t.makeLong() // which reports the loss, if the commands need that page
+		}
+		c.runTxn(t)
+	})
+	if !waits {
+		t.makeLong()
+		c.runTxn(t)
+	}
+}
+
+// discardRun forgets the results of a run, and the keys after the first n, which must not be locked.
+func (t *Txn) discardRun(n int) {
+	for _, h := range t.Keys[n:] {
+		t.memory.forgetKey(h)
+		delete(t.keyIndexes, h.id())
+	}
+	t.Keys = slices.Delete(t.Keys, n, len(t.Keys))
+	for _, h := range t.Keys {
+		h.Record = command.Record{}
+	}
+	t.FlushedDBs, t.Notifications, t.lender, t.memory.run, t.memory.reply = nil, nil, nil, 0, 0
+}
+
+// beginRecord initializes a key's record from the result of its read, as of an expiry time.
+func (c *Txns) beginRecord(h *LockedKey, now int64) {
+	o := c.Work.Ops.Get(h.Op)
+	if o.Found.Exists() && c.Hints.Flushed(o.DB, o.Found.Version) {
+		o.Found, o.WaitSeq = kv.Head{}, max(o.WaitSeq, c.Hints.Flushes[o.DB].Seq)
+	}
+	var found *kv.Head
+	if o.Found.LiveAt(now) {
+		found = &o.Found
+	} else if o.Found.Kind == kv.Live { // it may have expired while the transaction waited
+		c.reads.History.ObserveExpired(&o.Write, o.Found.Expiry)
+	}
+	var value []byte
+	if o.Responses.Value == o.Found {
+		value = o.ReadValue
+	}
+	h.Record.Begin(found, value)
+	h.Record.Unread, h.Record.Used, h.Undone = !o.Read(), o.Responses.Used, false
+	h.Record.ReadAt = now
+}
+
+// runStatements executes a transaction's statements in order. The reply to EXEC is an array of their
+// replies, or nil if a watched key was written. If refusal is not empty, the client gets that error and
+// nothing may be written.
+func (c *Txns) runStatements(t *Txn, trees *tree.Reader) (reply command.Reply, refusal string) {
+	r := c.request(t)
+	t.Runs++
+	t.host = commandHost{c: c, t: t}
+	t.Env.Trees, t.Env.Seed, t.Env.MayStream, t.Env.InScript, t.Env.Txn = trees, r.seed(), r.mayStream, false, &t.host
+	if t.Watched && c.watchBroken(t) {
+		return command.Reply{Kind: command.Nil}, ""
+	}
+	var all command.Folded
+	for i := range t.Statements {
+		if reply, refusal = c.runStatement(t, &t.Statements[i]); refusal != "" || r.Op != step.OpExec {
+			return reply, refusal
+		}
+		if len(all.Bytes)+len(reply.Bytes) > command.MaxReplyBytes {
+			return command.Reply{}, command.ErrReplyTooLarge
+		}
+		t.charge(len(reply.Bytes) / bytesPerWork)
+		c.reserve(t, replyCopies*int64(len(reply.Bytes)))
+		all.Add(command.List, &reply)
+	}
+	all.Kind = command.Array
+	return all.Reply, ""
+}
+
+func (c *Txns) runStatement(t *Txn, p *Statement) (reply command.Reply, refusal string) {
+	switch {
+	case p.Script != nil:
+		return c.runScript(t, p.Script)
+	case p.Do != nil:
+		if reply = c.runCommand(t, p); p.Do == command.Watch {
+			c.watch(t, p, c.request(t).Conn)
+		}
+	case p.DB == step.AllDatabases:
+		for db := range c.Hints.Flushes {
+			c.flush(t, kv.DB(db))
+		}
+	default:
+		c.flush(t, p.DB)
+	}
+	return reply, ""
+}
+
+// runCommand runs a command on the records of its keys, and accounts for its work and memory.
+func (c *Txns) runCommand(t *Txn, p *Statement) command.Reply {
+	t.charge(c.keyWork() * len(p.Keys))
+	records, before, created := make([]*command.Record, len(p.Keys)), t.memory.run, int64(0)
+	for i, k := range p.Keys {
+		h := t.Keys[k]
+		if records[i] = &h.Record; h.Record.Writes == 0 {
+			h.written = 0
+		}
+		created += max(0, p.Do.AllocSize(&p.Args[i], c.Config.MaxValue)-h.written)
+	}
+	t.memory.reply, t.host.statement = 0, p
+	c.ensureMemory(t, writeCopies*created)
+	var onChange func(int, command.Change)
+	if t.notifyFlags != 0 {
+		onChange = func(key int, ch command.Change) {
+			if h := t.Keys[p.Keys[key]]; ch.Notifiable() {
+				t.Notifications.Add(h.DB, h.Key, ch)
+				t.memory.run += notificationBytes + int64(len(h.Key))
+			}
+		}
+	}
+	reply := p.Do.Do(records, p.Args, &t.Env, onChange)
+	for _, k := range p.Keys {
+		if h := t.Keys[k]; h.Record.Writes > 0 {
+			n := int64(max(len(h.Record.Value), len(h.Record.Buf))) + writeBytes/writeCopies
+			t.memory.run, h.written = t.memory.run+writeCopies*(n-h.written), n
+		}
+	}
+	work := t.Env.Cost + max(0, t.memory.run-before)/writeCopies/bytesPerWork
+	t.Env.Cost = 0
+	t.charge(int(work))
+	c.ensureMemory(t, 0)
+	return reply
+}
+
+// charge accounts for work between two commands. It may suspend or abort the run.
+func (t *Txn) charge(work int) {
+	if t.running() {
+		t.long.run.EndCommand()
+		t.limitLookahead()
+	}
+	t.Env.Trees.Charge(work)
+}
+
+// flush applies a FLUSHDB statement to the transaction's records.
+func (c *Txns) flush(t *Txn, db kv.DB) {
+	t.charge(len(t.Keys))
+	c.reserve(t, notificationBytes)
+	if !slices.Contains(t.FlushedDBs, db) {
+		t.FlushedDBs = append(t.FlushedDBs, db)
+	}
+	t.Notifications.AddFlush(db)
+	for _, h := range t.Keys {
+		if h.DB == db {
+			h.Undone = h.Undone || h.Record.Modified()
+			h.Record.Begin(nil, nil)
+		}
+	}
+}
+
+// watchBroken reports whether t must be aborted because of a key that its client watches. The abort tells the
+// client that a key or field has expired, so the reply waits until that time is durable.
+func (c *Txns) watchBroken(t *Txn) bool {
+	touched, expired := c.Work.Watches.touched(c.request(t).Conn, c.Time.Expiry)
+	if t.lender != nil {
+		t = t.lender // a batch replies when its first transaction does
+	}
+	c.reads.History.ObserveExpired(&c.Work.Ops.Get(t.Lead).Write, expired)
+	return touched
+}
+
+func (c *Txns) watch(t *Txn, p *Statement, conn step.ConnID) {
+	if p.Args[0].N == 1 { // the client's first WATCH since its last transaction
+		c.Work.Watches.Drop(conn)
+	}
+	for _, k := range p.Keys {
+		h := t.Keys[k]
+		c.Work.Watches.Add(conn, h.DB, h.Hash, h.Key, &h.Record)
+	}
+}
+
+// commandHost is a transaction as its commands see it. It implements command.Txn.
+type commandHost struct {
+	c         *Txns
+	t         *Txn
+	statement *Statement // the running command
+}
+
+// Find implements command.Txn.
+func (f *commandHost) Find(key []byte) *command.Record {
+	if len(key) > kv.MaxKey {
+		return &command.Record{}
+	}
+	t, known := f.t, len(f.t.Keys)
+	at := t.keyIndex(t.Keys[f.statement.Keys[0]].DB, key)
+	h := t.Keys[at]
+	h.Uses, h.Needs = true, command.Value
+	if f.c.acquire(t, []int{at}, known); at >= t.held && !h.borrowed {
+		return nil
+	}
+	return &h.Record
+}
+
+// ReserveReply implements command.Txn.
+func (f *commandHost) ReserveReply(bytes int) {
+	m := &f.t.memory
+	if more := replyCopies*int64(bytes) - m.reply; more > 0 {
+		m.reply += more
+		f.t.Env.Trees.Charge(int(more / replyCopies / bytesPerWork))
+		f.c.ensureMemory(f.t, 0)
+	}
+}

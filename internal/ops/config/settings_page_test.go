@@ -18,8 +18,8 @@ var write = flag.Bool("write", false, "regenerate docs/settings.md")
 const generatedHead = `
 ## Common settings
 
-Defaults are in parentheses. The rest of this page is generated from ` + "`--help`" + ` by
-` + "`go test ./internal/ops/config -write`" + `.
+Defaults are in parentheses. The rest of this page is generated from ` + "`--help`" + ` by the tests of
+` + "`internal/ops/config`, with the flag `-write`" + `.
 `
 
 // commonFlags are the router's settings that most operators need, and tuningFlags those whose defaults suit

@@ -62,8 +62,8 @@ func TestBlocks(t *testing.T) {
 		"make":      `PATH=${PATH#*:} exec make -n "$@"`,
 		"redis-cli": "exec " + cli + " -p " + port + ` "$@"`,
 		// The binary from go install. It writes its files outside the repository, and restores into an
-		// empty store.
-		"dsctl": "cd " + t.TempDir() + `; [ "$1" != restore ] || redis-cli flushall; exec ` + programs + `/dsctl "$@"`,
+		// empty store unless it has --replace.
+		"dsctl": "cd " + t.TempDir() + `; [ "$1" != restore ] || [ "$2" = --replace ] || redis-cli flushall; exec ` + programs + `/dsctl "$@"`,
 	} {
 		if err := Tool(tools, name, line); err != nil {
 			t.Fatal(err)

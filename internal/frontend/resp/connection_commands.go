@@ -60,7 +60,7 @@ func (h *connectionHandler) reset(c *call) {
 		c.client.Subscriptions = Subscriptions{}
 		h.tracking.setOptions(trackingOptions{})
 	}
-	c.client.DB, c.client.Resp3 = 0, false
+	c.client.DB, c.client.Resp3, c.client.limits = 0, false, c.client.limits.configured()
 	c.client.Name, c.client.NoEvict, c.client.NoTouch = "", false, false
 	h.auth.resetToDefault()
 	h.tx.reset()

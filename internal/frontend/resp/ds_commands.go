@@ -153,3 +153,9 @@ func (h *dsHandler) transferLeadership(c *call) {
 	}
 	c.ok()
 }
+
+// anySize implements DS ANYSIZE. Restores and migrations use it for data that another store has accepted.
+func anySize(c *call) {
+	c.client.limits = c.client.limits.withAnySize()
+	c.ok()
+}

@@ -1,6 +1,11 @@
 package resp
 
-import "github.com/distributedstorage/ds/internal/command/script"
+import (
+	"cmp"
+
+	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/kv"
+)
 
 // Limits bounds the resources of one session. All sessions share one Limits, which must not change while
 // any of them exists.
@@ -22,7 +27,19 @@ type Limits struct {
 	ValueWindow  int // estimated bytes of values in flight; see valueWindow
 
 	Script script.Limits // limits of one script run
+
+	shared *Limits // the original, in a session's own copy
 }
+
+// withAnySize returns a copy that admits the keys and strings that a store may hold despite its limits.
+func (l *Limits) withAnySize() *Limits {
+	raised := *l
+	raised.MaxKey, raised.MaxValue, raised.shared = kv.MaxKey, max(l.MaxValue, kv.MaxRestoredString), l.configured()
+	return &raised
+}
+
+// configured undoes withAnySize.
+func (l *Limits) configured() *Limits { return cmp.Or(l.shared, l) }
 
 // DefaultLimits returns the limits that apply unless others are configured.
 func DefaultLimits() Limits {

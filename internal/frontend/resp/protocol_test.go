@@ -134,3 +134,15 @@ func TestLargeValueInPieces(t *testing.T) {
 		t.Errorf("%d bytes are kept", cap(r.s.input.buf))
 	}
 }
+
+func TestAnySizeLastsUntilReset(t *testing.T) {
+	r := newRig(func(l *Limits) { l.MaxKey, l.MaxValue = 10, 10 })
+	runExchanges(t, r, []exchange{
+		{"DS ANYSIZE", "+OK"},
+		{"DS ANYSIZE", "+OK"},
+		{"SET elevenbytes elevenbytes", "+OK"},
+		{"RESET", "+RESET"},
+		{"SET elevenbytes v", "-ERR key of 11 bytes is longer than the limit of 10 bytes (--max-key)"},
+		{"GETDEL elevenbytes", "$11 elevenbytes"},
+	})
+}

@@ -223,6 +223,7 @@ func (s *Session) parse(b []byte) int {
 			s.parked = from < len(b) && !s.client.quitting
 			break
 		}
+		s.parser.limits = s.client.limits // DS ANYSIZE and RESET change them
 		result := s.parser.next(b[from:], s.client.authenticated)
 		if result == parseIncomplete {
 			return from + s.parser.takeSkipped()

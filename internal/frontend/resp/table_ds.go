@@ -17,6 +17,7 @@ func dsCommands() []commandSpec {
 		{name: "ds|salvage", run: dsFamily.run((*dsHandler).salvage)},
 		{name: "ds|routers", run: dsFamily.run((*dsHandler).routers)},
 		{name: "ds|lead", run: dsFamily.run((*dsHandler).transferLeadership)},
+		{name: "ds|anysize", run: stateless(anySize)},
 		{name: "ds|anyslot", run: stateless(anySlot)},
 		{name: "ds|help", run: stateless(subcommandHelp)},
 	}

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // Plan is the result of Check. On a live source its counts are approximate.
@@ -124,7 +126,32 @@ func (m *Migration) connectBoth(ctx context.Context) (*target, *source, error) {
 			return nil, nil, fmt.Errorf("%s is the store itself: --from names the old server, and --addr the new store", n.name)
 		}
 	}
+	if s.nodes[0].info["executable"] == "router" { // the source is a store
+		err = t.retry(func(bool) error { return m.store.raiseLimits(t.conn) })
+	}
+	if err != nil {
+		s.close()
+		return nil, nil, err
+	}
 	return t, s, nil
+}
+
+// raiseLimits lets the store accept the keys and strings that scripts of releases up to 0.3.0 have stored
+// despite the limits. If the store refuses, such keys are reported as too large.
+func (s *storeFacts) raiseLimits(c *conn) error {
+	replies, err := c.do(new(pipeline).add("DS", "ANYSIZE"))
+	if s.anySize = err == nil && !replies[0].isError(); s.anySize {
+		s.maxKey = kv.MaxKey
+	}
+	return err
+}
+
+// maxString returns the length of the longest string that the store accepts.
+func (s *storeFacts) maxString() int64 {
+	if s.anySize {
+		return max(s.maxValue, kv.MaxRestoredString)
+	}
+	return s.maxValue
 }
 
 var keyLimit = regexp.MustCompile(`limit of (\d+) bytes`)
@@ -139,8 +166,8 @@ func (s *storeFacts) read(c *conn) (err error) {
 	if s.clockOffset, _, err = c.measureClock(); err != nil {
 		return err
 	}
-	// No setting shows --max-key, but the error for a longer key does.
-	p := new(pipeline).add("CONFIG", "GET", "proto-max-bulk-len").add("EXISTS", strings.Repeat("k", s.maxKey))
+	// No setting shows --max-key, but the error for a key that cannot exist does.
+	p := new(pipeline).add("CONFIG", "GET", "proto-max-bulk-len").add("EXISTS", strings.Repeat("k", kv.MaxKey+1))
 	p.add("DIGEST", "k").add("DS", "HELP").add("LLEN", "k").add("HPEXPIRETIME", "k", "FIELDS", "1", "f")
 	replies, err := c.do(p.add("EVAL", "return redis.call('DS', 'STAMP', KEYS[1])", "1", "k"))
 	if err != nil {

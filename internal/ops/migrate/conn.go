@@ -52,7 +52,7 @@ func (m *Migration) dial(ctx context.Context, e Endpoint, s *side) (*conn, error
 		}
 		c.wg.Go(c.readLoop)
 		c.wg.Go(func() { c.superviseLoop(ctx) })
-		if err := c.authenticate(e, s); err != nil {
+		if err := c.authenticate(e, s, s == storeSide && m.store.anySize); err != nil {
 			c.close()
 			return nil, err
 		}
@@ -64,7 +64,7 @@ func (m *Migration) dial(ctx context.Context, e Endpoint, s *side) (*conn, error
 	return c, err
 }
 
-func (c *conn) authenticate(e Endpoint, s *side) error {
+func (c *conn) authenticate(e Endpoint, s *side, anySize bool) error {
 	var p pipeline
 	if e.Password == "" {
 		p.add("HELLO", "3")
@@ -94,6 +94,9 @@ func (c *conn) authenticate(e Endpoint, s *side) error {
 	options := new(pipeline).add("CLIENT", "SETNAME", "dsctl").add("CLIENT", "NO-TOUCH", "ON")
 	if s == storeSide {
 		options.add("DS", "ANYSLOT") // for a store with --cluster
+	}
+	if anySize {
+		options.add("DS", "ANYSIZE")
 	}
 	_, err = c.do(options)
 	return err

@@ -343,6 +343,7 @@ type storeFacts struct {
 	databases   int
 	maxKey      int   // bytes
 	maxValue    int64 // bytes
+	anySize     bool  // connections send DS ANYSIZE
 	stringsOnly bool  // by Config.StringsOnly, or because the store is an old one
 	fieldExpiry bool  // it has HPEXPIRETIME
 	stamps      bool  // it runs DS STAMP in a script

@@ -51,7 +51,7 @@ func (s *storeFacts) admit(r *record) {
 		r.leftOut = databaseReason
 	case len(r.key) > s.maxKey:
 		r.leftOut = keyReason
-	case t == kv.TypeString && r.size > s.maxValue, r.largest > s.maxValue:
+	case t == kv.TypeString && r.size > s.maxString(), r.largest > s.maxValue:
 		r.leftOut = valueReason
 	}
 	if r.kind == "" || r.leftOut != "" {

@@ -28,6 +28,8 @@ type Address struct {
 	Timeout time.Duration
 	// Waiting, unless nil, is called with the reason when a connection is being retried.
 	Waiting func(text string)
+
+	anySize bool // connections send DS ANYSIZE
 }
 
 func (a Address) timeout() time.Duration { return cmp.Or(a.Timeout, 30*time.Second) }
@@ -131,6 +133,11 @@ func (a Address) handshake(_ context.Context, nc net.Conn) (*conn, error) {
 	_, _ = c.do("CLIENT", "SETNAME", "dsctl") // a user may lack the permission for these
 	_, _ = c.do("CLIENT", "NO-TOUCH", "ON")
 	_, _ = c.do("DS", "ANYSLOT") // for a store with --cluster
+	if a.anySize {
+		if _, err := c.do("DS", "ANYSIZE"); err != nil {
+			return nil, err
+		}
+	}
 	return c, nil
 }
 

@@ -70,6 +70,8 @@ func adoptInput(ctx context.Context, name string, f *os.File, o Options) (*input
 
 func (in *input) close() { _ = in.file.Close() }
 
+func (in *input) newReader() io.Reader { return io.NewSectionReader(in.file, in.start, 1<<62) }
+
 // now returns the time in Unix milliseconds.
 func (in *input) now() int64 { return time.Now().UnixMilli() + in.ahead }
 
@@ -77,7 +79,7 @@ func (in *input) now() int64 { return time.Now().UnixMilli() + in.ahead }
 func (in *input) forEachRecord(ctx context.Context, visit func(*dump.Record) error) (dump.Skipped, error) {
 	runtime.GC() // so that a large value of this pass can use the memory of the last one
 	collections := map[string]int64{}
-	skipped, libraries, err := forEachRecord(ctx, io.NewSectionReader(in.file, in.start, 1<<62), func(r *dump.Record) error {
+	skipped, libraries, err := forEachRecord(ctx, in.newReader(), func(r *dump.Record) error {
 		if r.Type != kv.TypeString && in.StringsOnly {
 			collections[dump.TypeName(r.Type)]++
 			return nil

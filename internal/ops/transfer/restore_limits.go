@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,16 +18,33 @@ import (
 
 // fileStats summarizes a file, for comparison with the store's limits.
 type fileStats struct {
-	records    int64
-	bytes      int64 // of keys and values that have not expired, as maxmemory counts them
-	lastDB     int
-	longestKey []byte
-	largest    int64 // string, or name or value of a member, in bytes
-	largestKey []byte
-	largestIs  string // "the value" or "a member"
+	records                      int64
+	bytes                        int64 // of keys and values that have not expired, as maxmemory counts them
+	lastDB                       int
+	longestKey                   []byte
+	largestString, largestMember sizeRecord // a member counts with the longer of its name and value
 	// largestCollection is in bytes; 0 = there is none. A collection is stored beside the key that it
 	// replaces until it is complete.
 	largestCollection int64
+}
+
+// sizeRecord is the greatest size so far, and the key that has it.
+type sizeRecord struct {
+	bytes int64
+	key   []byte
+}
+
+func (s *sizeRecord) add(key []byte, bytes int64) {
+	if bytes > s.bytes {
+		s.bytes, s.key = bytes, append(s.key[:0], key...)
+	}
+}
+
+func (s *sizeRecord) check(what string, limit int64) error {
+	if s.bytes > limit {
+		return fmt.Errorf("%s of %.60q has %d bytes, and the store's limit is %d (--max-value)", what, s.key, s.bytes, limit)
+	}
+	return nil
 }
 
 // secondsBelow separates Unix times in seconds from those in milliseconds: it is the year 5138, or 1973.
@@ -45,9 +63,11 @@ func (r *restoration) countRecord(record *dump.Record) error {
 	c := &r.content
 	c.records++
 	c.lastDB = max(c.lastDB, record.DB)
-	bytes, largest, what := record.Size, record.Size, "the value"
-	if record.Type != kv.TypeString {
-		what = "a member"
+	bytes := record.Size
+	if record.Type == kv.TypeString {
+		c.largestString.add(record.Key, bytes)
+	} else {
+		var largest int64
 		err := record.Members(func(m *dump.Member) error {
 			bytes, largest = bytes+staging.StoredBytes(record.Type, m), max(largest, int64(len(m.Name)), int64(len(m.Value)))
 			for _, word := range m.Row {
@@ -58,6 +78,7 @@ func (r *restoration) countRecord(record *dump.Record) error {
 		if err != nil {
 			return err
 		}
+		c.largestMember.add(record.Key, largest)
 		c.largestCollection = max(c.largestCollection, bytes)
 	}
 	if !r.hasExpired(record) {
@@ -65,9 +86,6 @@ func (r *restoration) countRecord(record *dump.Record) error {
 	}
 	if len(record.Key) > len(c.longestKey) {
 		c.longestKey = slices.Clone(record.Key)
-	}
-	if largest > c.largest {
-		c.largest, c.largestKey, c.largestIs = largest, slices.Clone(record.Key), what
 	}
 	return nil
 }
@@ -80,11 +98,6 @@ func (r *restoration) checkLimits(ctx context.Context, c *conn) error {
 	} else if err != nil {
 		return err
 	}
-	if _, err := c.do("EXISTS", string(has.longestKey)); isErrorReply(err) {
-		return fmt.Errorf("the file has the key %.60q: %w", has.longestKey, err)
-	} else if err != nil {
-		return err
-	}
 	settings, err := c.readSettings("proto-max-bulk-len", "maxmemory", "maxmemory-policy")
 	if err != nil {
 		return err
@@ -92,8 +105,9 @@ func (r *restoration) checkLimits(ctx context.Context, c *conn) error {
 	maxValue, err := strconv.ParseInt(settings["proto-max-bulk-len"], 10, 64)
 	if err != nil {
 		maxValue = math.MaxInt64
-	} else if has.largest > maxValue {
-		return fmt.Errorf("%s of %.60q has %d bytes, and the store's limit is %d (--max-value)", has.largestIs, has.largestKey, has.largest, maxValue)
+	}
+	if err := r.checkSizes(c, maxValue); err != nil {
+		return err
 	}
 	if r.batch = staging.BatchLimit(maxValue); has.largestCollection > 0 {
 		if err := c.checkCollections(); err != nil {
@@ -110,6 +124,39 @@ func (r *restoration) checkLimits(ctx context.Context, c *conn) error {
 		return nil
 	}
 	return r.checkMemory(ctx, c, settings["maxmemory-policy"])
+}
+
+// checkSizes fails if a key, string or member is too long. A backup's keys and strings may exceed the store's
+// settings, because the scripts of releases up to 0.3.0 were exempt from them.
+func (r *restoration) checkSizes(c *conn, maxValue int64) error {
+	has := &r.content
+	if err := has.largestMember.check("a member", maxValue); err != nil {
+		return err
+	}
+	excess := cmp.Or(c.checkKeyLength(has.longestKey), has.largestString.check("the value", maxValue))
+	if excess == nil || has.largestString.bytes > max(maxValue, kv.MaxRestoredString) || !dump.IsBackup(r.in.newReader()) {
+		return excess
+	}
+	if _, err := c.do("DS", "ANYSIZE"); err != nil {
+		return fmt.Errorf("%w, and DS ANYSIZE failed: %w", excess, err)
+	}
+	if err := c.checkKeyLength(has.longestKey); err != nil {
+		return err
+	}
+	r.to.anySize = true
+	r.Note(fmt.Sprintf("%v. The limit does not apply to a backup, but still applies to the writes of clients", excess))
+	return nil
+}
+
+// checkKeyLength fails if the store refuses to create the key. Renaming a key to itself has no effect.
+func (c *conn) checkKeyLength(key []byte) error {
+	_, err := c.do("RENAMENX", string(key), string(key))
+	if hasErrorPrefix(err, "ERR key of") {
+		return fmt.Errorf("the file has the key %.60q: %w", key, err)
+	} else if hasErrorPrefix(err, "ERR no such key") {
+		return nil
+	}
+	return err
 }
 
 // checkCollections fails if the store has only strings, or if the user may not use transactions.

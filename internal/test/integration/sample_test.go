@@ -52,6 +52,9 @@ func TestSampleOfThreeRouters(t *testing.T) {
 			} else {
 				s.checkSampleTypes()
 			}
+			if release == "0.3.0" {
+				s.checkOversizedData()
+			}
 			must(t, s.Stop())
 		})
 	}

@@ -76,8 +76,20 @@ func (m *Manager) RunLong(r *tree.Reader, keyOf func(tree.ID) Key, body, done fu
 // Cancel makes the run abort when it next resumes. If it has not failed yet, k and refusal become its Fault
 // and Refusal. Both may be zero.
 func (run *LongRun) Cancel(k fault.Kind, refusal string) {
-	if run.cancelled = true; run.Fault == fault.OK && run.Refusal == "" {
+	if run.cancelled = true; !run.Failed() {
 		run.Fault, run.Refusal = k, refusal
+	}
+	run.m.longRuns.endPause(run.t)
+}
+
+// Failed reports whether the run has a Fault or a Refusal.
+func (run *LongRun) Failed() bool { return run.Fault != fault.OK || run.Refusal != "" }
+
+// endPause resumes a task if it waits for a time slice.
+func (l *longRuns) endPause(t *task) {
+	if i := slices.Index(l.paused, t); i >= 0 {
+		l.paused = slices.Delete(l.paused, i, i+1)
+		t.wake()
 	}
 }
 

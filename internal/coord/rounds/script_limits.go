@@ -25,7 +25,9 @@ var killTexts = [...]string{
 const keysPerMilli = 1000
 
 // runsScript reports whether t has a client's script, and can still be stopped.
-func (t *Txn) runsScript() bool { return t.scriptKind != command.Builtin && !t.Ran && t.Lead != noOp }
+func (t *Txn) runsScript() bool {
+	return t.scriptKind != command.Builtin && !t.Ran && t.Lead != noOp && !(t.running() && t.long.run.Failed())
+}
 
 // computes reports whether t runs a script that waits for neither keys nor memory.
 func (t *Txn) computes() bool { return t.runsScript() && t.running() && !t.long.run.Waiting() }
@@ -79,7 +81,7 @@ func (c *Txns) Tick() {
 		}
 	}
 	for _, t := range slices.Clone(long.txns) {
-		if l, limit := t.long, c.Config.ScriptMillis; t.computes() && limit > 0 && l.usedMicros < 1000*limit {
+		if l, limit := t.long, c.Config.ScriptMillis; t.computes() && limit > 0 {
 			if l.usedMicros += 1000 * min(elapsed, now-l.startedAt) / max(1, sharing); l.usedMicros >= 1000*limit {
 				c.Event(step.Event{Kind: step.EventScriptTimedOut, N: now - l.startedAt})
 				c.abort(t, fault.OK, fmt.Sprintf("ERR the script exceeded the limit of %d ms (--script-time); nothing was done", limit))

@@ -114,6 +114,7 @@ func (c *Txns) keyReady(o *Op) {
 		return
 	}
 	h := t.Keys[o.KeyIndex]
+	c.dropUnneededValue(o, h)
 	if t.memory.setValue(h, o.ReadValue); t.long != nil {
 		t.long.progressAt = c.Time.MonoMillis
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
@@ -189,8 +190,20 @@ func (c *Txns) completeRecords(t *Txn, keys []*LockedKey) {
 	}
 }
 
-// readsEagerly reports whether the read of a key asks for a small value that no command needs yet. That
-// saves a script a round trip, but must not exhaust the memory of one that only deletes keys.
-func (t *Txn) readsEagerly() bool {
-	return t.needs != command.Nothing && t.memory.values < t.memory.limit/8
+// hasSpareMemory reports whether t may keep values that no command needs yet.
+func (t *Txn) hasSpareMemory() bool { return t.memory.values < t.memory.limit/8 }
+
+// readsEagerly reports whether the read of a key asks for a small value that no command needs yet, which may
+// save a script a round trip.
+func (t *Txn) readsEagerly() bool { return t.needs != command.Nothing && t.hasSpareMemory() }
+
+// dropUnneededValue forgets the value that o has read if memory is short and its head is enough, as for DEL.
+// The value of a collection is needed if it names pages or has the key's expiry.
+func (c *Txns) dropUnneededValue(o *Op, h *LockedKey) {
+	if o.Txn.hasSpareMemory() || h.Needs == command.Value || len(o.ReadValue) == 0 || o.Responses.Value != o.Found {
+		return
+	}
+	if o.foundTree() == nil && !o.Found.Type.HasExpiringFields() && c.reads.staleCopies(o) == 0 {
+		o.ReadValue, o.Responses.Value, o.headSuffices = nil, kv.Head{}, true
+	}
 }

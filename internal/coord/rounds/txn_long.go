@@ -123,7 +123,7 @@ func (c *Txns) runLong(t *Txn, lead *Op) {
 	}, func(run *pages.LongRun) {
 		l.run, l.trees, l.listings = nil, nil, nil
 		switch {
-		case run.Fault != fault.OK || run.Refusal != "":
+		case run.Failed():
 			c.abort(t, run.Fault, run.Refusal)
 		case completed && !c.outdated(t, flushes, &reply):
 			c.commit(t, lead, reply)

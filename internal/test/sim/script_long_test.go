@@ -1,0 +1,214 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// compute takes a script through several time slices.
+const compute = " for i = 1, 100000 do end "
+
+// start sends a command or a script without an operation limit on a new connection, and returns its tag.
+func (s *harness) start(line string) uint64 { return s.startStatement(s.parseStatement(line)) }
+
+func (s *harness) startStatement(p step.Statement) uint64 {
+	if call, ok := p.Script.(*script.Call); ok {
+		call.Limits.Steps = 0
+	}
+	return s.startRequest(step.Input{Op: step.OpMultiKey, Statements: []step.Statement{p}})
+}
+
+func (s *harness) startRequest(in step.Input) uint64 {
+	s.tag++
+	in.Kind, in.Conn, in.Tag = step.InRequest, 1000+step.ConnID(s.tag), s.tag
+	s.Router.Step(in)
+	s.Settle()
+	return s.tag
+}
+
+func (s *harness) kill(kind command.ScriptKind) string {
+	return s.answers[s.startRequest(step.Input{Op: step.OpKill, Args: command.Args{N: int64(kind)}})]
+}
+
+// wantAnswers checks that each request's reply contains part, or that it has none yet if part is empty.
+func (s *harness) wantAnswers(part string, tags ...uint64) {
+	s.t.Helper()
+	for _, tag := range tags {
+		if got := s.answers[tag]; !strings.Contains(got, part) || part == "" && got != "" {
+			s.t.Errorf("request %d is answered %.200q, want %q", tag, got, part)
+		}
+	}
+}
+
+func TestBusyScriptIsKilled(t *testing.T) {
+	s := newHarness(t, nil)
+	s.Router.effects.BusyMillis = 1000
+	s.want("OK", "mset a old b old")
+	endless := s.start("eval a : redis.call('mset', KEYS[1], 'new', 'b', 'new') while true do end")
+	waiting := []uint64{s.start("mget a c"), s.startRequest(step.Input{Cmd: command.Get, Key: []byte("b")})}
+	s.wantAnswers("OK", s.start("set other 1"))
+	waiting = append(waiting, s.start("eval : return redis.call('dbsize')"), s.startRequest(step.Input{Op: step.OpFlush, Gated: true}))
+	s.Pass(900)
+	s.wantAnswers("", waiting...)
+	s.Pass(200)
+	s.wantAnswers("BUSY", waiting...)
+	s.wantAnswers("[nil 1]", s.start("mget c other"))
+
+	innocent := s.start("eval :" + compute + "return 'done'")
+	if functions, scripts := s.kill(command.Function), s.kill(command.Eval); functions != "0" || scripts != "1" {
+		t.Errorf("%s functions and %s scripts were killed", functions, scripts)
+	}
+	s.want("[old old]", "mget a b")
+	s.wantAnswers("SCRIPT KILL", endless)
+	s.wantAnswers("done", innocent)
+	s.requireIdle()
+}
+
+// TestScriptsShareTheTimeLimit checks that the time in which other scripts run does not count.
+func TestScriptsShareTheTimeLimit(t *testing.T) {
+	s := newHarness(t, func(c *step.Config) { c.ScriptMillis = 500 })
+	var tags []uint64
+	for i := range 6 {
+		tags = append(tags, s.start(fmt.Sprintf("eval k%d : redis.call('incr', KEYS[1]) while true do end", i)))
+	}
+	s.Pass(2900)
+	s.wantAnswers("", tags...)
+	s.Pass(400)
+	s.wantAnswers("--script-time", tags...)
+	s.want("0", "exists k0 k5")
+	s.requireIdle()
+}
+
+// countedScript counts the commands of all runs of a script, and those that had to wait for a server.
+type countedScript struct {
+	command.Script
+	command.Store
+	rounds          *int
+	commands, waits int
+}
+
+func (c *countedScript) Run(store command.Store) (command.Reply, string) {
+	c.Store = store
+	return c.Script.Run(c)
+}
+
+func (c *countedScript) Do(do *command.Command, argv [][]byte, db kv.DB) (command.Reply, int) {
+	c.commands++
+	before := *c.rounds
+	defer func() { c.waits += min(1, *c.rounds-before) }()
+	return c.Store.Do(do, argv, db)
+}
+
+// TestScriptCostIsLinear checks that reruns repeat each command only a few times, and that keys whose names
+// do not depend on each other are read together.
+func TestScriptCostIsLinear(t *testing.T) {
+	const keys = 5000
+	for name, c := range map[string]struct {
+		source   string
+		maxWaits int
+	}{
+		"a chain":            {"local i = 0 while i < %d do i = tonumber(redis.call('get', 'k' .. i)) end return i", keys},
+		"independent keys":   {"local n = 0 for i = 1, %d do n = n + redis.call('del', 'k' .. i) end return n", keys / 10},
+		"a search for a key": {"local i = %d * 2 while redis.call('exists', 'k' .. i) == 0 do i = i - 1 end return i", keys / 10},
+	} {
+		s := newHarness(t, nil)
+		s.want("nil", fmt.Sprintf("eval : for i = 0, %d do redis.call('set', 'k' .. i, i + 1) end", keys))
+		p, rounds := s.script(fmt.Sprintf(c.source, keys), nil), 0
+		counted := &countedScript{Script: p.Script, rounds: &rounds}
+		s.Router.Step(step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Statements: []step.Statement{{Script: counted}}})
+		for ; s.answers[0] == "" && rounds < 10*keys; rounds++ {
+			if !s.runRound() {
+				s.Router.Step(step.Input{Kind: step.InTick})
+			}
+		}
+		if s.wantAnswers(fmt.Sprint(keys), 0); counted.commands > 20*keys || counted.waits > c.maxWaits {
+			t.Errorf("%s: %d commands and %d waits for %d keys", name, counted.commands, counted.waits, keys)
+		}
+	}
+}
+
+// TestLongScriptsNeedEachOthersKeys runs a ring of scripts, each of which asks for its neighbor's key in the
+// middle of a long run.
+func TestLongScriptsNeedEachOthersKeys(t *testing.T) {
+	const ring = 6
+	s := newHarness(t, nil)
+	for i := range ring {
+		s.start(fmt.Sprintf("eval k%d : redis.call('incr', KEYS[1]) %s redis.call('incr', 'k%d')", i, compute, (i+1)%ring))
+	}
+	s.want("[2 2 2 2 2 2]", "mget k0 k1 k2 k3 k4 k5")
+	s.requireIdle()
+}
+
+// TestScriptsTakeTurnsWithMemory runs scripts that fit the budget only one at a time, among memory bombs.
+func TestScriptsTakeTurnsWithMemory(t *testing.T) {
+	s := newHarness(t, func(c *step.Config) { c.TxnBytes = 4 << 20 })
+	var fitting, bombs []uint64
+	for i := range 4 {
+		fill := fmt.Sprintf("eval : %s for i = 1, %%d do redis.call('setrange', '%%s%d:' .. i, 9999, 'x') end return 'done'", compute, i)
+		bombs, fitting = append(bombs, s.start(fmt.Sprintf(fill, 1<<30, "bomb"))), append(fitting, s.start(fmt.Sprintf(fill, 120, "k")))
+	}
+	for range 1000 {
+		s.wantAnswers("OK", s.start("mset a 1 b 2"))
+		s.Pass(step.TickInterval)
+	}
+	s.wantAnswers("done", fitting...)
+	s.wantAnswers("ERR the", bombs...)
+	s.want("482", "eval : return redis.call('dbsize')")
+	s.requireIdle()
+}
+
+func TestScriptListsItsOwnWrites(t *testing.T) {
+	const list = " local keys = redis.call('keys', '*') table.sort(keys) return {redis.call('dbsize'), keys}"
+	s := newHarness(t, nil)
+	s.want("OK", "mset a 1 b 1 c 1")
+	s.want("[3 [b c d]]", "eval : redis.call('del', 'a', 'absent') redis.call('mset', 'c', 2, 'd', 1)"+list)
+	s.Servers[0].Kill()
+	s.Pass(5000)
+	s.want("[OK 1 [4 [c d e f]]]", "mset e 1 f 1", "del b", "eval :"+list)
+	s.want("[4 0]", "eval : local n = redis.call('dbsize') redis.call('select', 1) return {n, redis.call('dbsize')}")
+	s.want("[1 [c]]", "eval : redis.call('dbsize') redis.call('flushdb') redis.call('setnx', 'c', 1) redis.call('get', 'd')"+list)
+}
+
+// TestListingLocksItsDatabase checks that a script's listings agree with each other and with its reads,
+// although clients write and a key expires meanwhile.
+func TestListingLocksItsDatabase(t *testing.T) {
+	s := newHarness(t, nil)
+	s.want("OK", "set expiring 1 px 100")
+	lister := s.start("eval : local n = redis.call('dbsize')" + compute + compute + "return {n, redis.call('get', 'expiring'), redis.call('exists', 'new')}")
+	write := s.start("set new 1")
+	s.wantAnswers("nil", s.startRequest(step.Input{Cmd: command.Get, DB: 1, Key: []byte("k")}))
+	s.wantAnswers("", write)
+	s.finishSlices()
+	s.wantAnswers("[1 1 0]", lister)
+	s.wantAnswers("OK", write)
+
+	got := s.runConcurrently(slices.Repeat([]string{"eval : return redis.call('incr', 'n' .. redis.call('dbsize'))"}, 5)...)
+	if !slices.Equal(got, slices.Repeat([]string{"1"}, 5)) {
+		t.Errorf("concurrent listings return %q", got)
+	}
+	s.requireIdle()
+}
+
+// TestLimitsCountRealCost uses a budget that holds the bitmap a few times, and few of the deleted values.
+func TestLimitsCountRealCost(t *testing.T) {
+	s := newHarness(t, func(c *step.Config) { c.TxnBytes = 1 << 20 })
+	for i := range 200 {
+		s.wantAnswers("000", s.start(fmt.Sprintf("setrange k%d %d x", i, 19_999+i%2*80_000)))
+	}
+	s.want("["+strings.Repeat("1 ", 99)+"1]", slices.Repeat([]string{"setbit k1 799993 1"}, 100)...)
+	s.want("nil", "eval : for i = 1, 100 do redis.call('setbit', 'k1', 700000 + i, 1) end")
+	const deleteAll = "eval : local n = 0 for i = 0, 299 do n = n + redis.call('del', 'k' .. i) end return n"
+	s.want("200", deleteAll)
+	for i := range 300 {
+		s.want("1", fmt.Sprintf("hset k%d field %s", i, strings.Repeat("v", 3500)))
+	}
+	s.want("300", deleteAll)
+	s.requireIdle()
+}

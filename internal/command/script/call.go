@@ -1,10 +1,7 @@
 package script
 
 import (
-	"cmp"
 	"fmt"
-	"math"
-	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/acl"
@@ -39,6 +36,8 @@ type Call struct {
 	Executed  []ExecutedCommand
 	// Denied holds the last run's ACL denials.
 	Denied []Denied
+	// Log holds the last run's lines, even if it has failed or was killed.
+	Log Log
 	// Counts holds the last run's command statistics.
 	Counts Stats
 	cost   int64 // operations used by the last run
@@ -101,17 +100,16 @@ type execution struct {
 	hits   uint32
 	misses uint32
 	json   jsonSettings
+
+	clockStart int64 // Unix microseconds at the first call of os.clock
 }
 
 const errOOM = "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'"
 
 // Run implements command.Script.
 func (c *Call) Run(store command.Store) (reply command.Reply, rejection string) {
-	limits := Limits{Steps: raiseLimit(c.Limits.Steps, c.Script.setup.Steps), Bytes: raiseLimit(c.Limits.Bytes, c.Script.setup.Bytes)}
-	r := &execution{VM: lua.NewVM(limits, c.Seed), call: c, store: store, db: c.DB, rules: c.initialRules()}
-	r.Host, r.Meter = r, store
 	c.resetResults()
-	r.json.encodeDepth, r.json.decodeDepth = maxJSONDepth, maxJSONDepth
+	c.Log = nil
 	if c.ReadOnly && c.Script.function != "" && !c.Script.noWrites {
 		return command.Reply{Kind: command.Error, Text: "ERR Can not execute a script with write flag using *_ro command."}, ""
 	}
@@ -121,20 +119,17 @@ func (c *Call) Run(store command.Store) (reply command.Reply, rejection string) 
 	if c.InCluster && c.Script.noCluster {
 		return command.Reply{Kind: command.Error, Text: errNoCluster}, ""
 	}
-	limit := lua.CatchLimit(func() {
-		results, err := r.start()
-		switch {
-		case err != nil:
-			reply = command.Reply{Kind: command.Error, Text: r.errorText(err)}
-			c.Counts.uncountReturnedError(err.Value)
-		case len(results) == 0:
-			reply = command.Reply{Kind: command.Nil}
-		default:
-			reply = r.toReply(results[0], 0)
-			c.Counts.uncountReturnedError(results[0])
+	r := &execution{VM: lua.NewVM(store, c.Seed), call: c, store: store, db: c.DB, rules: c.initialRules(), json: defaultJSONSettings}
+	limit := r.CatchLimit(func() {
+		result, err := r.start()
+		if err != nil {
+			reply, result = command.Reply{Kind: command.Error, Text: r.errorText(err)}, err.Value
+		} else {
+			reply = r.toReply(result)
 		}
+		c.Counts.uncountReturnedError(result)
 	})
-	c.cost = r.Used().Steps
+	c.cost = r.Steps()
 	if limit != "" {
 		c.resetResults()
 		return command.Reply{}, r.limitError(limit)
@@ -143,45 +138,35 @@ func (c *Call) Run(store command.Store) (reply command.Reply, rejection string) 
 	return reply, ""
 }
 
-// raiseLimit adds to a limit, if there is one.
-func raiseLimit(limit, by int64) int64 {
-	if limit == 0 {
-		return 0
+// start runs the script, or the library's program and then the function. The limits apply neither to that
+// program nor to the arguments.
+func (r *execution) start() (lua.Value, *lua.Error) {
+	s := r.call.Script
+	if s.function != "" {
+		reg := registration{wanted: s.function}
+		if err := reg.run(r.VM, s.program); err != nil {
+			return lua.Nil, err
+		}
 	}
-	return min(limit, math.MaxInt64-by) + by
-}
-
-// start runs the script, or the library's program and then the function.
-func (r *execution) start() ([]lua.Value, *lua.Error) {
-	s, keys, args := r.call.Script, stringsToTable(r.call.Keys), stringsToTable(r.call.Args)
-	if s.function == "" {
-		r.Keys, r.Argv = keys, args
-		return r.Run(s.program)
+	keys, args := r.List(r.call.Keys), r.List(r.call.Args)
+	r.Host, r.Globals = r, globals
+	r.SetLimits(r.call.Limits)
+	if s.function != "" {
+		return r.Invoke(r.Pinned, keys, args)
 	}
-	reg := registration{wanted: s.function}
-	if err := reg.run(r.VM, s.program); err != nil {
-		return nil, err
-	}
-	return r.Invoke(reg.callback, keys, args)
+	r.Keys, r.Argv = keys, args
+	return r.Run(s.program)
 }
 
 // resetResults discards the effects, commands, denials and statistics of the last run.
 func (c *Call) resetResults() { c.Effects, c.Executed, c.Denied, c.Counts = nil, nil, nil, Stats{} }
 
-func stringsToTable(words []string) *lua.Table {
-	t := &lua.Table{}
-	for _, w := range words {
-		t.Append(w)
-	}
-	return t
-}
-
-func (r *execution) limitError(limit string) string {
-	if limit == "budget" {
+func (r *execution) limitError(limit lua.Limit) string {
+	if limit == lua.MeterLimit {
 		return "ERR the script needs more memory than is available to scripts and transactions (--transaction-budget); nothing was done"
 	}
 	n, setting := r.call.Limits.Steps, "--script-operations"
-	if limit == "bytes" {
+	if limit == lua.ByteLimit {
 		n, setting = r.call.Limits.Bytes, "--script-bytes"
 	}
 	return fmt.Sprintf("ERR the script exceeded the limit of %d %s (%s); nothing was done", n, limit, setting)
@@ -189,21 +174,17 @@ func (r *execution) limitError(limit string) string {
 
 // errorText returns the error reply for an uncaught script error, worded as in Redis.
 func (r *execution) errorText(e *lua.Error) string {
-	s := r.call.Script
-	return fmt.Sprintf("%s script: %s, on %s:%d.", errorMessage(e), cmp.Or(s.function, s.SHA), e.Chunk, e.Line)
+	return fmt.Sprintf("%s script: %s, on %s:%d.", errorMessage(e), r.call.Script.Name(), singleLine(e.Chunk), e.Line)
 }
 
 // errorMessage returns the text of a raised value, with an error prefix.
 func errorMessage(e *lua.Error) string {
-	text := "ERR unknown error"
-	if s, ok := lua.ToString(e.Value); ok {
-		text = "ERR " + s
-	} else if t, ok := e.Value.(*lua.Table); ok {
-		if s, ok := lua.ToString(t.Get("err")); ok {
-			text = s
-		}
-	} else if e.Value == nil {
-		text = "ERR nil"
+	t := e.Value.Table()
+	if t == nil {
+		return "ERR " + singleLine(e.Value.String())
 	}
-	return strings.TrimPrefix(text, "-")
+	if s, ok := t.Field("err").ToString(); ok {
+		return singleLine(s)
+	}
+	return "ERR unknown error"
 }

@@ -1,177 +1,106 @@
 package script
 
 import (
-	"math"
-	"strconv"
+	"bytes"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/script/lua"
 )
 
-// This file converts between command replies and Lua values.
+// This file converts the replies of commands to Lua values.
 
-// formatExact formats a number at full precision, for use as a command argument.
-func formatExact(n float64) string {
-	if i := lua.ToInt(n); float64(i) == n && n < 1e17 && n > -1e17 {
-		return strconv.Itoa(i)
+var (
+	okField  = lua.Constant("ok")
+	errField = lua.Constant("err")
+	okText   = lua.Constant("OK")
+)
+
+// exactDigits is the precision at which the text of a number identifies it.
+const exactDigits = 17
+
+// appendArgument appends a number as a command argument. As in Redis 7.4, -0 is a valid integer.
+func appendArgument(b []byte, n float64) []byte {
+	if n == 0 {
+		return append(b, '0')
 	}
-	switch {
-	case math.IsInf(n, 1):
-		return "inf"
-	case math.IsInf(n, -1):
-		return "-inf"
-	}
-	return strconv.FormatFloat(n, 'g', 17, 64)
+	return lua.AppendNumber(b, n, exactDigits)
+}
+
+func singleFieldTable(vm *lua.VM, name, value lua.Value) lua.Value {
+	t := vm.NewTable(0, 1)
+	vm.Set(t, name, value)
+	return t.Value()
+}
+
+func errorTable(vm *lua.VM, text string) lua.Value {
+	return singleFieldTable(vm, errField, vm.String(text))
 }
 
 // toLua converts a command's reply to the result of redis.call.
 func (r *execution) toLua(a *command.Reply) lua.Value {
-	switch a.Kind {
-	case command.Nil, command.NilArray:
-		if r.resp3 {
-			return nil
-		}
-		return false
-	case command.OK:
-		return singleFieldTable("ok", "OK")
-	case command.Status:
-		return singleFieldTable("ok", a.Text+string(a.Bytes))
-	case command.Int:
-		return float64(a.N)
-	case command.Array, command.Map, command.Members, command.Pairs, command.Keyed:
-		return r.aggregateToLua(a)
-	case command.Double:
-		if r.resp3 {
-			n, _ := strconv.ParseFloat(a.Text+string(a.Bytes), 64)
-			t := &lua.Table{}
-			t.Set("double", n)
-			return t
-		}
+	text := a.Bytes
+	if a.Text != "" {
+		text = append([]byte(a.Text), text...)
 	}
-	return a.Text + string(a.Bytes)
+	switch isNil := a.Kind == command.Nil || a.Kind == command.NilArray; {
+	case a.Kind == command.Int:
+		return lua.Number(float64(a.N))
+	case isNil && r.resp3:
+		return lua.Nil
+	case isNil:
+		return lua.Bool(false)
+	case a.Kind == command.OK:
+		return singleFieldTable(r.VM, okField, okText)
+	case a.Kind == command.Status:
+		return singleFieldTable(r.VM, okField, r.Bytes(text))
+	case a.Kind == command.Error:
+		return singleFieldTable(r.VM, errField, r.Bytes(text))
+	case a.Kind.IsAggregate():
+		return r.aggregateToLua(a.Kind, int(a.N), a.Bytes)
+	case a.Kind == command.Double && r.resp3:
+		n, _ := lua.ParseNumber(string(text))
+		return singleFieldTable(r.VM, r.String("double"), lua.Number(n))
+	case a.Kind == command.Verbatim:
+		format, rest, _ := bytes.Cut(text, []byte(":"))
+		t := singleFieldTable(r.VM, r.String("string"), r.Bytes(rest))
+		r.Set(t.Table(), r.String("format"), r.Bytes(format))
+		return singleFieldTable(r.VM, r.String("verbatim_string"), t)
+	}
+	return r.Bytes(text)
 }
 
-// aggregateToLua converts a reply that consists of other replies. In RESP2, each kind is an array.
-func (r *execution) aggregateToLua(a *command.Reply) *lua.Table {
-	t, rest := &lua.Table{}, a.Bytes
+// aggregateToLua converts a reply that consists of n replies or pairs. In RESP2, each kind is an array.
+func (r *execution) aggregateToLua(kind command.Kind, n int, rest []byte) lua.Value {
 	next := func() lua.Value {
 		var one command.Reply
 		one, rest = command.NextReply(rest)
-		r.ChargeBytes(64)
+		r.ChargeSteps(1)
 		return r.toLua(&one)
 	}
-	kind := command.Array
-	switch {
-	case a.Kind.NestsPairs(r.resp3):
-		kind = command.Pairs
-	case a.Kind == command.Keyed:
-		kind = command.Map
-	case r.resp3:
-		kind = a.Kind
-	}
-	for i := 1.0; len(rest) > 0; i++ {
-		switch first := next(); kind {
-		case command.Map:
-			t.Set(first, next())
-		case command.Members:
-			t.Set(first, true)
-		case command.Pairs:
-			pair := &lua.Table{}
-			pair.Append(first)
-			pair.Append(next())
-			t.Set(i, pair)
-		default:
-			t.Set(i, first)
+	if r.resp3 && (kind == command.Map || kind == command.Keyed || kind == command.Members) {
+		t, name := r.NewTable(0, n), "map"
+		if kind == command.Members {
+			name = "set"
 		}
-	}
-	if kind == command.Array || kind == command.Pairs {
-		return t
-	}
-	outer := &lua.Table{}
-	if kind == command.Map {
-		outer.Set("map", t)
-	} else {
-		outer.Set("set", t)
-	}
-	return outer
-}
-
-// maxReplyDepth is the maximum nesting of tables in a reply.
-const maxReplyDepth = 100
-
-// toReply converts a script's return value to a reply, by Redis' conversion rules.
-func (r *execution) toReply(v lua.Value, depth int) command.Reply {
-	r.ChargeSteps(1)
-	switch v := v.(type) {
-	case string:
-		return command.Reply{Kind: command.Bulk, Bytes: []byte(v)}
-	case float64:
-		return command.Reply{Kind: command.Int, N: int64(lua.ToInt(v))}
-	case bool:
-		switch {
-		case r.resp3:
-			return command.Reply{Kind: command.Bool, N: command.BoolToInt(v)}
-		case v:
-			return command.Reply{Kind: command.Int, N: 1}
+		for len(rest) > 0 {
+			if key := next(); kind == command.Members {
+				r.Set(t, key, lua.Bool(true))
+			} else {
+				r.Set(t, key, next())
+			}
 		}
-	case *lua.Table:
-		if depth == maxReplyDepth {
-			return command.Reply{Kind: command.Error, Text: "ERR reached lua stack limit"}
+		return singleFieldTable(r.VM, r.String(name), t.Value())
+	}
+	t := r.NewTable(n, 0)
+	for i := 1; len(rest) > 0; i++ {
+		v := next()
+		if kind.NestsPairs(r.resp3) {
+			pair := r.NewTable(2, 0)
+			r.Set(pair, lua.Int(1), v)
+			r.Set(pair, lua.Int(2), next())
+			v = pair.Value()
 		}
-		return r.tableToReply(v, depth+1)
+		r.Set(t, lua.Int(i), v)
 	}
-	return command.Reply{Kind: command.Nil}
-}
-
-// tableToReply converts a table to a reply. The result is an array, unless a field such as err, ok or map
-// selects another type.
-func (r *execution) tableToReply(t *lua.Table, depth int) command.Reply {
-	if s, ok := t.Get("err").(string); ok {
-		return command.Reply{Kind: command.Error, Text: s}
-	}
-	if s, ok := t.Get("ok").(string); ok {
-		return command.Reply{Kind: command.Status, Text: s}
-	}
-	if n, ok := t.Get("double").(float64); ok {
-		return command.Reply{Kind: command.Double, Text: formatExact(n)}
-	}
-	if s, ok := t.Get("big_number").(string); ok {
-		return command.Reply{Kind: command.BigNumber, Text: s}
-	}
-	if s, ok := t.Get("verbatim_string").(*lua.Table); ok {
-		format, ok1 := s.Get("format").(string)
-		text, ok2 := s.Get("string").(string)
-		if ok1 && ok2 && len(format) == 3 {
-			return command.Reply{Kind: command.Verbatim, Text: format + ":" + text}
-		}
-	}
-	var all command.Folded
-	add := func(v lua.Value) {
-		one := r.toReply(v, depth)
-		// charged each time, because a table may appear in the reply many times
-		r.ChargeBytes(16 + len(one.Text) + len(one.Bytes))
-		all.Add(command.List, &one)
-	}
-	if m, ok := t.Get("map").(*lua.Table); ok {
-		m.Pairs(func(k, v lua.Value) bool {
-			add(k)
-			add(v)
-			return true
-		})
-		all.Kind, all.N = command.Map, all.N/2
-		return all.Reply
-	}
-	if m, ok := t.Get("set").(*lua.Table); ok {
-		m.Pairs(func(k, _ lua.Value) bool {
-			add(k)
-			return true
-		})
-		all.Kind = command.Members
-		return all.Reply
-	}
-	for i := 1; t.Index(i) != nil; i++ {
-		add(t.Index(i))
-	}
-	all.Kind = command.Array
-	return all.Reply
+	return t.Value()
 }

@@ -1,9 +1,6 @@
 package script
 
-import (
-	"strings"
-	"testing"
-)
+import "testing"
 
 func TestWhichScriptsDeclareTheirKeys(t *testing.T) {
 	for want, sources := range map[bool][]string{
@@ -56,7 +53,13 @@ func TestWhichScriptsDeclareTheirKeys(t *testing.T) {
 			`_G.redis.call('get', 'k')`,
 			`loadstring("redis.call('get', 'k')")()`,
 			`local unpack = function() return 'k' end redis.call('get', unpack(KEYS))`,
-			`return 1` + strings.Repeat(" ", maxAnalyzedSource),
+			`(KEYS)[1] = 'x' redis.call('get', KEYS[1])`,
+			`(redis.call)('get', 'k')`,
+			`local function f(k) redis.call('get', k) k = KEYS[1] end`,
+			`local k = KEYS[1] coroutine.wrap(function() k = 'x' end)() redis.call('get', k)`,
+			`local arg = KEYS[1] local function f(...) redis.call('get', arg) end`,
+			`for _, k in ipairs(KEYS) do k = 'x' redis.call('get', k) end`,
+			`coroutine.wrap(function(t) t[1] = 'x' end)(KEYS) redis.call('get', KEYS[1])`,
 		},
 	} {
 		for _, source := range sources {

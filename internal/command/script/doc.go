@@ -10,7 +10,8 @@
 //   - cache_rows.go: the stored form of libraries and loaded scripts
 //   - call.go: running a script
 //   - stats.go: INFO statistics for commands called from scripts
-//   - lib_redis.go, convert.go: the "redis" library, and conversion between Lua values and replies
-//   - lib_cjson.go, lib_cmsgpack.go, lib_struct.go, lib_bit.go: the other libraries that Redis provides
+//   - lib_redis.go, log.go: the "redis" library
+//   - convert.go, result.go: conversion between Lua values and replies
+//   - lib_cjson*.go, lib_cmsgpack.go, lib_struct.go, lib_bit.go: the other libraries that Redis provides
 //   - lua/: the interpreter
 package script

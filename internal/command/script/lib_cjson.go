@@ -1,170 +1,122 @@
 package script
 
 import (
-	"cmp"
-	"fmt"
 	"math"
-	"strconv"
+	"slices"
 
 	"github.com/distributedstorage/ds/internal/command/script/lua"
 )
 
-// This file implements the "cjson" library for scripts, except for the decoder.
+// This file implements the table and the settings of the "cjson" library.
 
-// null is cjson.null, which represents JSON null in decoded data.
-var null = &lua.Userdata{Text: "userdata: (nil)"}
+// maxDataDepth limits the nesting of JSON and MessagePack whatever the settings are, as Redis' stack does.
+const maxDataDepth = 8000
+
+// jsonSettings holds the settings of one cjson table. They last for one run, like all variables of libraries.
+type jsonSettings struct {
+	encodeDepth, decodeDepth int32
+	precision                int32
+	// An array is excessively sparse if its largest index exceeds both sparseFrom and sparseRatio times its
+	// number of elements. It is then an error, or with sparseAsObject an object.
+	sparseFrom, sparseRatio      int32
+	sparseAsObject               jsonSwitch
+	encodeInvalid, decodeInvalid jsonSwitch // numbers that JSON lacks, such as NaN
+	keepBuffer                   jsonSwitch // has no effect
+}
+
+type jsonSwitch int8
 
 const (
-	maxJSONDepth = 1000
-	// An array is excessively sparse, and cannot be encoded, if its largest index exceeds both sparseFrom
-	// and sparseRatio times its number of elements.
-	sparseFrom, sparseRatio = 10, 2
+	switchOff jsonSwitch = iota
+	switchOn
+	switchNull
 )
 
-var jsonLibrary = lua.Library(map[string]func(c lua.Call) []lua.Value{
-	"encode": func(c lua.Call) []lua.Value {
-		if len(c.Args) != 1 {
-			c.ArgError(1, "expected 1 argument")
-		}
-		j := &c.Host.(*execution).json
-		e := jsonEncoder{c: c, b: j.buffer[:0]}
-		e.encodeValue(c.Arg(1), 0)
-		j.buffer = e.b
-		return c.One(c.String(string(e.b)))
-	},
-	"decode":           decodeJSON,
-	"encode_max_depth": func(c lua.Call) []lua.Value { return depthSetting(c, &c.Host.(*execution).json.encodeDepth) },
-	"decode_max_depth": func(c lua.Call) []lua.Value { return depthSetting(c, &c.Host.(*execution).json.decodeDepth) },
-	"encode_invalid_numbers": func(c lua.Call) []lua.Value {
-		j := &c.Host.(*execution).json
-		if len(c.Args) > 0 {
-			j.allowInvalidNumbers = c.Arg(1) == true
-		}
-		return c.One(j.allowInvalidNumbers)
-	},
-	"encode_keep_buffer": func(c lua.Call) []lua.Value { return c.One(c.Arg(1) != false) }, // no effect
-}, map[string]lua.Value{"null": null})
+var switchNames = []string{"off", "on", "null"}
 
-// jsonSettings holds the cjson settings. They last for one run, whereas in Redis they persist across
-// scripts.
-type jsonSettings struct {
-	encodeDepth, decodeDepth int
-	allowInvalidNumbers      bool   // allow encoding NaN and infinities
-	buffer                   []byte // the encoder's, for reuse
+var defaultJSONSettings = jsonSettings{
+	encodeDepth: 1000, decodeDepth: 1000, precision: lua.Precision, sparseFrom: 10, sparseRatio: 2,
+	decodeInvalid: switchOn, keepBuffer: switchOn,
 }
 
-// depthSetting sets the depth limit if an argument is given, and returns the limit.
-func depthSetting(c lua.Call, depth *int) []lua.Value {
-	if n := c.IntOr(1, *depth); n < 1 || n > maxJSONDepth {
-		c.ArgError(1, "expected integer between 1 and %d", maxJSONDepth)
-	} else {
-		*depth = n
-	}
-	return c.One(float64(*depth))
+var jsonFunctions = []struct {
+	name string
+	run  func(j *jsonSettings, c lua.Call) int
+}{
+	{"encode", (*jsonSettings).encode},
+	{"decode", (*jsonSettings).decode},
+	{"encode_max_depth", func(j *jsonSettings, c lua.Call) int {
+		return setInteger(atMost(c, 1), 1, &j.encodeDepth, 1, math.MaxInt32)
+	}},
+	{"decode_max_depth", func(j *jsonSettings, c lua.Call) int {
+		return setInteger(atMost(c, 1), 1, &j.decodeDepth, 1, math.MaxInt32)
+	}},
+	{"encode_number_precision", func(j *jsonSettings, c lua.Call) int {
+		return setInteger(atMost(c, 1), 1, &j.precision, 1, lua.Precision)
+	}},
+	{"encode_keep_buffer", func(j *jsonSettings, c lua.Call) int { return j.keepBuffer.set(atMost(c, 1), switchOn) }},
+	{"encode_invalid_numbers", func(j *jsonSettings, c lua.Call) int { return j.encodeInvalid.set(atMost(c, 1), switchNull) }},
+	{"decode_invalid_numbers", func(j *jsonSettings, c lua.Call) int { return j.decodeInvalid.set(atMost(c, 1), switchOn) }},
+	{"encode_sparse_array", func(j *jsonSettings, c lua.Call) int {
+		return j.sparseAsObject.set(atMost(c, 3), switchOn) +
+			setInteger(c, 2, &j.sparseRatio, 0, math.MaxInt32) + setInteger(c, 3, &j.sparseFrom, 0, math.MaxInt32)
+	}},
 }
 
-type jsonEncoder struct {
-	c lua.Call
-	b []byte
-}
-
-func (e *jsonEncoder) encodeValue(v lua.Value, depth int) {
-	e.c.ChargeSteps(1)
-	switch v := v.(type) {
-	case nil:
-		e.b = append(e.b, "null"...)
-	case bool:
-		e.b = strconv.AppendBool(e.b, v)
-	case float64:
-		if !e.c.Host.(*execution).json.allowInvalidNumbers && (math.IsNaN(v) || math.IsInf(v, 0)) {
-			e.c.Fail("Cannot serialise number: must not be NaN or Inf")
-		}
-		e.b = append(e.b, lua.FormatNumber(v)...)
-	case string:
-		e.encodeString(v)
-	case *lua.Table:
-		if depth == e.c.Host.(*execution).json.encodeDepth {
-			e.c.Fail("Cannot serialise, excessive depth (%d)", depth+1)
-		}
-		e.encodeTable(v, depth+1)
-	default:
-		if v != null {
-			e.c.Fail("Cannot serialise %s: type not supported", lua.TypeName(v))
-		}
-		e.b = append(e.b, "null"...)
+var jsonLibrary = func() *lua.Table {
+	functions := map[string]lua.Func{"new": newJSONTable}
+	for _, f := range jsonFunctions {
+		functions[f.name] = func(c lua.Call) int { return f.run(&c.Host.(*execution).json, c) }
 	}
-}
-
-// jsonEscapes matches cjson, which escapes more characters than JSON requires.
-var jsonEscapes = func() [256]string {
-	escapes := [256]string{
-		'"': `\"`, '\\': `\\`, '/': `\/`, '\b': `\b`, '\t': `\t`, '\n': `\n`, '\f': `\f`, '\r': `\r`, 127: `\u007f`,
-	}
-	for c := range ' ' {
-		escapes[c] = cmp.Or(escapes[c], fmt.Sprintf(`\u%04x`, c))
-	}
-	return escapes
+	return lua.Library(functions, map[string]lua.Value{"null": lua.Null, "_NAME": lua.Constant("cjson"), "_VERSION": lua.Constant("2.1.0")})
 }()
 
-func (e *jsonEncoder) encodeString(s string) {
-	e.c.ChargeBytes(len(s) + 2)
-	e.c.ChargeSteps(len(s) / 16)
-	b, from := append(e.b, '"'), 0
-	for i := range len(s) {
-		if escape := jsonEscapes[s[i]]; escape != "" {
-			b, from = append(append(b, s[from:i]...), escape...), i+1
-		}
+// newJSONTable implements cjson.new, which returns a copy of the library with its own settings.
+func newJSONTable(c lua.Call) int {
+	t, settings := c.NewTable(0, 0), defaultJSONSettings
+	for k, v := range c.Pairs(c.Globals.Field("cjson").Table()) {
+		c.Set(t, k, v)
 	}
-	e.b = append(append(b, s[from:]...), '"')
+	for _, f := range jsonFunctions {
+		c.Set(t, c.String(f.name), c.NewFunction(func(c lua.Call) int { return f.run(&settings, c) }))
+	}
+	return c.Return(t.Value())
 }
 
-func (e *jsonEncoder) encodeTable(t *lua.Table, depth int) {
-	e.c.ChargeBytes(2)
-	if n := e.arrayLength(t); n > 0 {
-		e.b = append(e.b, '[')
-		for i := 1; i <= n; i++ {
-			if i > 1 {
-				e.b = append(e.b, ',')
-			}
-			e.encodeValue(t.Index(i), depth)
-		}
-		e.b = append(e.b, ']')
-		return
+// atMost checks that a call has at most n arguments, and returns it.
+func atMost(c lua.Call, n int) lua.Call {
+	if c.Count > n {
+		c.ArgError(n+1, "found too many arguments")
 	}
-	e.b = append(e.b, '{')
-	first := true
-	t.Pairs(func(k, v lua.Value) bool {
-		if !first {
-			e.b = append(e.b, ',')
-		}
-		first = false
-		name, ok := lua.ToString(k)
-		if !ok {
-			e.c.Fail("Cannot serialise %s: table key must be a number or string", lua.TypeName(k))
-		}
-		e.encodeString(name)
-		e.b = append(e.b, ':')
-		e.encodeValue(v, depth)
-		return true
-	})
-	e.b = append(e.b, '}')
+	return c
 }
 
-// arrayLength returns the table's largest index if it is an array, and 0 otherwise.
-func (e *jsonEncoder) arrayLength(t *lua.Table) int {
-	e.c.ChargeSteps(t.Size() / 8)
-	maxIndex, items := 0, 0
-	t.Pairs(func(k, _ lua.Value) bool {
-		n, ok := k.(float64)
-		if i := lua.ToInt(n); !ok || i < 1 || float64(i) != n {
-			maxIndex = 0
-			return false
-		}
-		maxIndex, items = max(maxIndex, lua.ToInt(n)), items+1
-		return true
-	})
-	if maxIndex > sparseFrom && maxIndex > items*sparseRatio {
-		e.c.Fail("Cannot serialise table: excessively sparse array")
+// setInteger changes a setting if argument i is present, and pushes its value.
+func setInteger(c lua.Call, i int, setting *int32, low, high int32) int {
+	n := int32(c.IntOr(i, int(*setting)))
+	if n < low || n > high {
+		c.ArgError(1, "expected integer between %d and %d", low, high)
 	}
-	return maxIndex
+	*setting = n
+	return c.Return(lua.Int(int(n)))
+}
+
+// set changes the setting if the first argument is present, and pushes its value.
+func (s *jsonSwitch) set(c lua.Call, highest jsonSwitch) int {
+	switch v := c.Arg(1); {
+	case v == lua.Bool(false):
+		*s = switchOff
+	case v == lua.Bool(true):
+		*s = switchOn
+	case !v.IsNil():
+		i := slices.Index(switchNames[:highest+1], c.Str(1))
+		if i < 0 {
+			c.ArgError(1, "invalid option '%s'", lua.Excerpt(c.Str(1)))
+		}
+		*s = jsonSwitch(i)
+	}
+	if *s == switchNull {
+		return c.Return(c.String(switchNames[*s]))
+	}
+	return c.Return(lua.Bool(*s == switchOn))
 }

@@ -3,6 +3,7 @@ package script
 import (
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf16"
 
 	"github.com/distributedstorage/ds/internal/command/script/lua"
@@ -11,205 +12,222 @@ import (
 // jsonDecoder implements cjson.decode. encoding/json is unsuitable, because Lua strings may hold arbitrary
 // bytes and it replaces invalid UTF-8.
 type jsonDecoder struct {
+	*jsonSettings
 	c   lua.Call
 	s   string
 	pos int
 }
 
-func decodeJSON(c lua.Call) []lua.Value {
-	if len(c.Args) != 1 {
+func (j *jsonSettings) decode(c lua.Call) int {
+	if c.Count != 1 {
 		c.ArgError(1, "expected 1 argument")
 	}
-	d := jsonDecoder{c: c, s: c.Str(1)}
-	v := d.decodeValue(0)
-	if d.peek() != endOfText {
-		d.expected("the end")
+	d := jsonDecoder{jsonSettings: j, c: c, s: c.Str(1)}
+	if len(d.s) >= 2 && (d.s[0] == 0 || d.s[1] == 0) {
+		c.Fail("JSON parser does not support UTF-16 or UTF-32")
 	}
-	return c.One(v)
+	v := d.decodeValue(0)
+	d.expect(endOfText, "the end")
+	return c.Return(v)
 }
 
 const endOfText = 0
 
-// peek skips white space and returns the next character.
-func (d *jsonDecoder) peek() byte {
-	for ; d.pos < len(d.s); d.pos++ {
-		if c := d.s[d.pos]; c != ' ' && c != '\t' && c != '\n' && c != '\r' {
-			return c
-		}
+// The names of tokens in error messages.
+var (
+	jsonPunctuation = [256]string{
+		'{': "T_OBJ_BEGIN", '}': "T_OBJ_END", '[': "T_ARR_BEGIN", ']': "T_ARR_END", ':': "T_COLON", ',': "T_COMMA", endOfText: "T_END",
+	}
+	jsonScalars = [...]string{lua.TypeString: "T_STRING", lua.TypeNumber: "T_NUMBER", lua.TypeBoolean: "T_BOOLEAN", lua.TypeUserdata: "T_NULL"}
+)
+
+func (d *jsonDecoder) at(i int) byte {
+	if i < len(d.s) {
+		return d.s[i]
 	}
 	return endOfText
 }
 
-// expected raises a syntax error that names the expected and the actual token.
-func (d *jsonDecoder) expected(token string) {
-	found := "invalid token"
-	switch c := d.peek(); {
-	case d.pos >= len(d.s):
-		found = "T_END"
-	case c == '{':
-		found = "T_OBJ_BEGIN"
-	case c == '}':
-		found = "T_OBJ_END"
-	case c == '[':
-		found = "T_ARR_BEGIN"
-	case c == ']':
-		found = "T_ARR_END"
-	case c == '"':
-		found = "T_STRING"
-	case c == ':':
-		found = "T_COLON"
-	case c == ',':
-		found = "T_COMMA"
-	case c == '-' || c >= '0' && c <= '9':
-		found = "T_NUMBER"
+// peek skips white space and returns the next character.
+func (d *jsonDecoder) peek() byte {
+	for ; ; d.pos++ {
+		if c := d.at(d.pos); c != ' ' && c != '\t' && c != '\n' && c != '\r' {
+			return c
+		} else if d.pos%32 == 0 {
+			d.c.Work(1)
+		}
 	}
-	d.c.Fail("Expected %s but found %s at character %d", token, found, d.pos+1)
+}
+
+// accept consumes the next character if it is c.
+func (d *jsonDecoder) accept(c byte) bool {
+	if d.peek() != c {
+		return false
+	}
+	d.pos++
+	return true
+}
+
+func (d *jsonDecoder) expect(c byte, wanted string) {
+	if !d.accept(c) {
+		d.failAtToken(wanted)
+	}
+}
+
+func (d *jsonDecoder) fail(wanted, found string) {
+	d.c.Fail("Expected %s but found %s at character %d", wanted, found, d.pos+1)
+}
+
+func (d *jsonDecoder) failAtToken(wanted string) {
+	found := jsonPunctuation[d.peek()]
+	if start := d.pos; found == "" {
+		found, d.pos = jsonScalars[d.decodeScalar(wanted).Type()], start
+	}
+	d.fail(wanted, found)
+}
+
+func (d *jsonDecoder) decodeValue(depth int) lua.Value {
+	d.c.ChargeSteps(2)
+	c := d.peek()
+	if jsonPunctuation[c] == "" {
+		return d.decodeScalar("value")
+	}
+	if c != '{' && c != '[' {
+		d.failAtToken("value")
+	}
+	if d.pos, depth = d.pos+1, depth+1; depth > min(int(d.decodeDepth), maxDataDepth) {
+		d.c.Fail("Found too many nested data structures (%d) at character %d", depth, d.pos)
+	}
+	d.c.ChargeRecursion(depth)
+	t := d.c.NewTable(0, 0)
+	if c == '{' && !d.accept('}') {
+		d.decodePairs(t, depth)
+	} else if c == '[' && !d.accept(']') {
+		for i := 1; i == 1 || d.accept(','); i++ {
+			d.c.Set(t, lua.Int(i), d.decodeValue(depth))
+		}
+		d.expect(']', "comma or array end")
+	}
+	return t.Value()
+}
+
+func (d *jsonDecoder) decodePairs(t *lua.Table, depth int) {
+	const wanted = "object key string"
+	for more := true; more; more = d.accept(',') {
+		if d.peek() != '"' {
+			d.failAtToken(wanted)
+		}
+		key := d.decodeString(wanted)
+		d.expect(':', "colon")
+		d.c.Set(t, key, d.decodeValue(depth))
+	}
+	d.expect('}', "comma or object end")
 }
 
 var jsonWords = []struct {
 	text  string
 	value lua.Value
-}{{"null", null}, {"true", true}, {"false", false}}
+}{{"null", lua.Null}, {"true", lua.Bool(true)}, {"false", lua.Bool(false)}}
 
-func (d *jsonDecoder) decodeValue(depth int) lua.Value {
-	d.c.ChargeSteps(2)
-	if depth > d.c.Host.(*execution).json.decodeDepth {
-		d.c.Fail("Found too many nested data structures (%d)", depth)
+// decodeScalar decodes a token that is no punctuation. wanted is for the error if that token is malformed.
+func (d *jsonDecoder) decodeScalar(wanted string) lua.Value {
+	c := d.at(d.pos)
+	if c == '"' {
+		return d.decodeString(wanted)
 	}
-	switch c := d.peek(); c {
-	case '{':
-		return d.decodeObject(depth)
-	case '[':
-		return d.decodeArray(depth)
-	case '"':
-		return d.decodeString()
-	default:
-		for _, w := range jsonWords {
-			if strings.HasPrefix(d.s[d.pos:], w.text) {
-				d.pos += len(w.text)
-				return w.value
-			}
+	for _, w := range jsonWords {
+		if c == w.text[0] && strings.HasPrefix(d.s[d.pos:], w.text) {
+			d.pos += len(w.text)
+			return w.value
 		}
-		return d.decodeNumber()
 	}
-}
-
-func (d *jsonDecoder) decodeNumber() lua.Value {
-	from := d.pos
-	for d.pos < len(d.s) && strings.IndexByte("+-.0123456789eExXabcdfABCDF", d.s[d.pos]) >= 0 {
-		d.pos++
+	n, length := lua.ParseNumber(d.s[d.pos:])
+	d.c.Work(length / 8)
+	strict := d.decodeInvalid == switchOff
+	if c != '-' && !isDigit(c) && (strict || c == '.' || c != '+' && length == 0) {
+		d.fail(wanted, "invalid token")
 	}
-	n, ok := lua.ToNumber(d.s[from:d.pos])
-	if !ok || from == d.pos {
-		d.pos = from
-		d.expected("value")
+	if length == 0 || strict && d.atExtendedNumber() {
+		d.fail(wanted, "invalid number")
 	}
+	d.pos += length
 	return lua.Number(n)
 }
 
-func (d *jsonDecoder) decodeObject(depth int) lua.Value {
-	t := d.c.NewTable()
-	d.pos++
-	if d.peek() == '}' {
-		d.pos++
-		return t
+func isDigit(c byte) bool { return c-'0' <= 9 }
+
+// atExtendedNumber reports whether the next number is a word, is hexadecimal, or has a leading zero.
+func (d *jsonDecoder) atExtendedNumber() bool {
+	i := d.pos
+	if d.at(i) == '-' {
+		i++
 	}
-	for {
-		if d.peek() != '"' {
-			d.expected("object key string")
-		}
-		key := d.decodeString()
-		if d.peek() != ':' {
-			d.expected("colon")
-		}
-		d.pos++
-		d.c.SetRaw(t, key, d.decodeValue(depth+1))
-		switch d.peek() {
-		case '}':
-			d.pos++
-			return t
-		case ',':
-			d.pos++
-		default:
-			d.expected("comma or object end")
-		}
-	}
+	return d.at(i) > '9' || d.at(i) == '0' && (d.at(i+1)|0x20 == 'x' || isDigit(d.at(i+1)))
 }
 
-func (d *jsonDecoder) decodeArray(depth int) lua.Value {
-	t := d.c.NewTable()
-	d.pos++
-	if d.peek() == ']' {
-		d.pos++
-		return t
-	}
-	for i := 1.0; ; i++ {
-		d.c.SetRaw(t, lua.Number(i), d.decodeValue(depth+1))
-		switch d.peek() {
-		case ']':
-			d.pos++
-			return t
-		case ',':
-			d.pos++
-		default:
-			d.expected("comma or array end")
+var endsPlainText = [256]bool{'"': true, '\\': true, endOfText: true}
+
+// takePlainText consumes the characters of a string that stand for themselves.
+func (d *jsonDecoder) takePlainText() string {
+	for start := d.pos; ; {
+		piece, n := d.s[d.pos:min(len(d.s), d.pos+lua.PieceBytes)], 0
+		for n < len(piece) && !endsPlainText[piece[n]] {
+			n++
+		}
+		d.c.Work(1 + n/64)
+		if d.pos += n; n < lua.PieceBytes {
+			return d.s[start:d.pos]
 		}
 	}
 }
 
 // decodeString decodes a string, starting at its opening quote.
-func (d *jsonDecoder) decodeString() string {
+func (d *jsonDecoder) decodeString(wanted string) lua.Value {
 	d.pos++
-	if s, _, ok := strings.Cut(d.s[d.pos:], `"`); ok && strings.IndexByte(s, '\\') < 0 {
-		d.pos += len(s) + 1
-		return d.c.String(s)
+	start := d.pos
+	text := d.takePlainText()
+	if d.accept('"') {
+		return d.c.Substring(d.c.Arg(1), start, start+len(text))
 	}
-	var b strings.Builder
-	for {
-		n := strings.IndexAny(d.s[d.pos:], `"\`)
-		if n < 0 {
-			d.pos = len(d.s)
-			d.expected("string end")
+	b := d.c.NewBuffer()
+	for b.Add(text); !d.accept('"'); b.Add(d.takePlainText()) {
+		switch i := strings.IndexByte(`"\/bfnrt`, d.at(d.pos+1)); {
+		case d.at(d.pos) == endOfText:
+			d.fail(wanted, "unexpected end of string")
+		case i >= 0:
+			b.AddByte("\"\\/\b\f\n\r\t"[i])
+			d.pos += 2
+		case d.at(d.pos+1) == 'u':
+			b.Add(string(d.decodeRune(wanted)))
+		default:
+			d.fail(wanted, "invalid escape code")
 		}
-		b.WriteString(d.s[d.pos : d.pos+n])
-		d.pos += n + 1
-		if d.s[d.pos-1] == '"' {
-			return d.c.String(b.String())
-		}
-		d.decodeEscape(&b)
 	}
+	return b.Finish()
 }
 
-func (d *jsonDecoder) decodeEscape(b *strings.Builder) {
-	if d.pos >= len(d.s) {
-		d.expected("string end")
+const codeUnitBytes = len(`\u0000`)
+
+func (d *jsonDecoder) decodeRune(wanted string) rune {
+	r, length := d.codeUnitAt(d.pos), codeUnitBytes
+	if utf16.IsSurrogate(r) {
+		if r, length = utf16.DecodeRune(r, d.codeUnitAt(d.pos+length)), 2*length; r == unicode.ReplacementChar {
+			r = -1
+		}
 	}
-	c := d.s[d.pos]
-	d.pos++
-	if i := strings.IndexByte(`"\/bfnrt`, c); i >= 0 {
-		b.WriteByte("\"\\/\b\f\n\r\t"[i])
-		return
+	if r < 0 {
+		d.fail(wanted, "invalid unicode escape code")
 	}
-	r := d.hex4()
-	if c != 'u' || r < 0 {
-		d.c.Fail("Expected value but found invalid escape code at character %d", d.pos)
-	}
-	if utf16.IsSurrogate(r) && strings.HasPrefix(d.s[d.pos:], `\u`) {
-		d.pos += 2
-		r = utf16.DecodeRune(r, d.hex4())
-	}
-	b.WriteRune(r)
+	d.pos += length
+	return r
 }
 
-// hex4 decodes four hexadecimal digits, or returns -1.
-func (d *jsonDecoder) hex4() rune {
-	if d.pos+4 > len(d.s) {
-		return -1
+// codeUnitAt decodes an escape of four hexadecimal digits, or returns -1.
+func (d *jsonDecoder) codeUnitAt(i int) rune {
+	if s := d.s[i:]; len(s) >= codeUnitBytes && s[:2] == `\u` {
+		if n, err := strconv.ParseUint(s[2:codeUnitBytes], 16, 16); err == nil {
+			return rune(n)
+		}
 	}
-	n, err := strconv.ParseUint(d.s[d.pos:d.pos+4], 16, 32)
-	if err != nil {
-		return -1
-	}
-	d.pos += 4
-	return rune(n)
+	return -1
 }

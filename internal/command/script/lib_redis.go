@@ -1,6 +1,8 @@
 package script
 
 import (
+	"crypto/sha1"
+	"encoding/hex"
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -11,167 +13,188 @@ import (
 // scripts.
 
 // globals are the global variables available to a script.
-var globals = func() map[string]lua.Value {
-	g := lua.Globals()
-	g["redis"], g["cjson"], g["cmsgpack"], g["struct"], g["bit"] = redisLibrary, jsonLibrary, msgpackLibrary, structLibrary, bitLibrary
-	g["_G"] = globalTable(g)
-	return g
-}()
-
-// globalTable builds the _G table.
-func globalTable(g map[string]lua.Value) *lua.Table {
-	all := lua.Library(nil, g)
-	return all.WithMeta(lua.Library(map[string]func(c lua.Call) []lua.Value{
-		"__index": func(c lua.Call) []lua.Value {
-			switch {
-			case c.Keys == nil: // a function gets them as arguments
-			case c.Arg(2) == "KEYS":
-				return c.One(c.Keys)
-			case c.Arg(2) == "ARGV":
-				return c.One(c.Argv)
-			}
-			c.Fail("Script attempted to access nonexistent global variable '%s'", c.Str(2))
-			return nil
-		},
-	}, nil))
-}
+var globals = lua.Globals(map[string]lua.Value{
+	"redis": redisLibrary.Value(), "cjson": jsonLibrary.Value(), "cmsgpack": msgpackLibrary.Value(),
+	"struct": structLibrary.Value(), "bit": bitLibrary.Value(),
+	"os": lua.Library(map[string]lua.Func{"clock": readClock}, nil).Value(),
+})
 
 // version is the Redis version reported to scripts.
 const version, versionNumber = "7.4.2", 0x00070402
 
-var redisLibrary = lua.Library(map[string]func(c lua.Call) []lua.Value{
-	"call":  func(c lua.Call) []lua.Value { return redisCall(c, true) },
-	"pcall": func(c lua.Call) []lua.Value { return redisCall(c, false) },
-	"acl_check_cmd": func(c lua.Call) []lua.Value {
-		argv, _, text := commandArgs(c)
-		valid, allowed := false, false
-		if text == "" {
-			valid, allowed = c.Host.(*execution).checkPermission(argv)
-		}
-		if !valid {
-			raiseError(c, "ERR Invalid command passed to redis.acl_check_cmd()")
-		}
-		return c.One(allowed)
-	},
-	"error_reply": func(c lua.Call) []lua.Value {
-		text := strings.TrimPrefix(singleStringArg(c), "-")
-		if !strings.Contains(text, " ") {
-			text = "ERR " + text
-		}
-		return c.One(singleFieldTable("err", text))
-	},
-	"status_reply": func(c lua.Call) []lua.Value { return c.One(singleFieldTable("ok", singleStringArg(c))) },
-	"sha1hex": func(c lua.Call) []lua.Value {
-		if len(c.Args) != 1 {
-			raiseError(c, "ERR wrong number of arguments")
-		}
-		s := c.Str(1)
-		c.ChargeSteps(len(s) / 16)
-		return c.One(SHA([]byte(s)))
-	},
-	"log":     logLine,
-	"setresp": setResp,
-	// These are no-ops: a script's writes are always replicated by their effects, and there is no debugger.
-	"replicate_commands": func(c lua.Call) []lua.Value { return c.One(true) },
-	"set_repl":           func(lua.Call) []lua.Value { return nil },
-	"breakpoint":         func(c lua.Call) []lua.Value { return c.One(false) },
-	"debug":              func(lua.Call) []lua.Value { return nil },
-}, map[string]lua.Value{
-	"LOG_DEBUG": 0.0, "LOG_VERBOSE": 1.0, "LOG_NOTICE": 2.0, "LOG_WARNING": 3.0,
-	"REPL_NONE": 0.0, "REPL_AOF": 1.0, "REPL_SLAVE": 2.0, "REPL_REPLICA": 2.0, "REPL_ALL": 3.0,
-	"REDIS_VERSION": version, "REDIS_VERSION_NUM": float64(versionNumber),
-})
+var redisConstants = map[string]lua.Value{
+	"LOG_DEBUG": lua.Int(LogDebug), "LOG_VERBOSE": lua.Int(LogVerbose),
+	"LOG_NOTICE": lua.Int(LogNotice), "LOG_WARNING": lua.Int(LogWarning),
+	"REPL_NONE": lua.Int(0), "REPL_AOF": lua.Int(1), "REPL_SLAVE": lua.Int(2), "REPL_REPLICA": lua.Int(2), "REPL_ALL": lua.Int(3),
+	"REDIS_VERSION": lua.Constant(version), "REDIS_VERSION_NUM": lua.Int(versionNumber),
+}
 
-func singleFieldTable(name, text string) *lua.Table {
-	t := &lua.Table{}
-	t.Set(name, text)
-	return t
+var redisLibrary = lua.Library(map[string]lua.Func{
+	"call":          func(c lua.Call) int { return redisCall(c, true) },
+	"pcall":         func(c lua.Call) int { return redisCall(c, false) },
+	"log":           logLine,
+	"acl_check_cmd": checkCommand,
+	"error_reply":   errorReply,
+	"status_reply":  statusReply,
+	"sha1hex":       sha1Hex,
+	"setresp":       setResp,
+	// These are no-ops: a script's writes are always replicated by their effects, and there is no debugger.
+	"replicate_commands": func(c lua.Call) int { return c.Return(lua.Bool(true)) },
+	"set_repl":           setReplication,
+	"breakpoint":         func(c lua.Call) int { return c.Return(lua.Bool(false)) },
+	"debug":              func(lua.Call) int { return 0 },
+}, redisConstants)
+
+// readClock implements os.clock, as the seconds since its first call in this run.
+func readClock(c lua.Call) int {
+	r := c.Host.(*execution)
+	now := r.store.Micros()
+	if r.clockStart == 0 {
+		r.clockStart = now
+	}
+	return c.Return(lua.Number(float64(now-r.clockStart) / 1e6))
 }
 
 // raiseError raises a library error, whose text has no source position.
-func raiseError(c lua.Call, text string) { c.Throw(singleFieldTable("err", text)) }
+func raiseError(c lua.Call, text string) { c.Throw(errorTable(c.VM, text)) }
 
-func singleStringArg(c lua.Call) string {
-	s, ok := c.Arg(1).(string)
-	if !ok || len(c.Args) != 1 {
-		raiseError(c, "ERR wrong number or type of arguments")
-	}
-	return s
-}
+const errReplyArgument = "ERR wrong number or type of arguments"
 
-// logLine validates the arguments of redis.log but writes nothing, so that clients cannot flood the log.
-func logLine(c lua.Call) []lua.Value {
-	if len(c.Args) < 2 {
-		raiseError(c, "ERR redis.log() requires two arguments or more.")
+func errorReply(c lua.Call) int {
+	text, ok := c.Arg(1).Str()
+	if text = strings.TrimPrefix(lua.Excerpt(text), "-"); !ok || c.Count != 1 {
+		text = errReplyArgument
 	}
-	level, ok := c.Arg(1).(float64)
+	code, message, ok := strings.Cut(text, " ")
 	if !ok {
-		raiseError(c, "ERR First argument must be a number (log level).")
+		code, message = "ERR", text
 	}
-	if level < 0 || level > 3 {
-		raiseError(c, "ERR Invalid log level.")
-	}
-	return nil
+	return c.Return(errorTable(c.VM, code+" "+strings.Trim(message, "\r\n")))
 }
 
-func setResp(c lua.Call) []lua.Value {
-	if len(c.Args) != 1 {
+func statusReply(c lua.Call) int {
+	if c.Count != 1 || c.Arg(1).Type() != lua.TypeString {
+		return c.Return(errorTable(c.VM, errReplyArgument))
+	}
+	return c.Return(singleFieldTable(c.VM, okField, c.Arg(1)))
+}
+
+// sha1Hex takes a value that is no text, such as the false of a missing key, as the empty string.
+func sha1Hex(c lua.Call) int {
+	if c.Count != 1 {
+		raiseError(c, "ERR wrong number of arguments")
+	}
+	s, _ := c.Arg(1).ToString()
+	digest, buffer := sha1.New(), make([]byte, min(len(s), lua.PieceBytes))
+	c.Work(4)
+	for piece := range c.Pieces(s, lua.PieceBytes) {
+		c.ChargeSteps(len(piece) / 32)
+		digest.Write(buffer[:copy(buffer, piece)])
+	}
+	return c.Return(c.String(hex.EncodeToString(digest.Sum(nil))))
+}
+
+func setResp(c lua.Call) int {
+	if c.Count != 1 {
 		raiseError(c, "ERR redis.setresp() requires one argument.")
 	}
-	n := c.Int(1)
-	if n != 2 && n != 3 {
+	n, _ := c.ToNumber(c.Arg(1))
+	if protocol := lua.ToInt(n); protocol != 2 && protocol != 3 {
 		raiseError(c, "ERR RESP version must be 2 or 3.")
 	}
-	c.Host.(*execution).resp3 = n == 3
-	return nil
+	c.Host.(*execution).resp3 = n >= 3
+	return 0
 }
 
-// callSteps is the base cost of a command in operations, in addition to the cost of the bytes it processes.
-const callSteps = 20
+func setReplication(c lua.Call) int {
+	if c.Count != 1 {
+		raiseError(c, "ERR redis.set_repl() requires one argument.")
+	}
+	if n, _ := c.ToNumber(c.Arg(1)); lua.ToInt(n)&^3 != 0 {
+		raiseError(c, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
+	}
+	return 0
+}
+
+func checkCommand(c lua.Call) int {
+	argv, _, text := commandArgs(c)
+	if text != "" {
+		raiseError(c, text)
+	}
+	valid, allowed := c.Host.(*execution).checkPermission(argv)
+	if !valid {
+		raiseError(c, "ERR Invalid command passed to redis.acl_check_cmd()")
+	}
+	return c.Return(lua.Bool(allowed))
+}
+
+const (
+	// callSteps is the base cost of a command in operations, in addition to the cost of the bytes it processes.
+	callSteps = 20
+	// The memory of a command's argument beside its text, and that of a record that keeps a command.
+	argumentBytes, recordBytes = 48, 192
+	// Arguments up to this length share one allocation.
+	maxShortArgument = 64
+)
 
 // redisCall implements redis.call, which raises errors, and redis.pcall, which returns them.
-func redisCall(c lua.Call, throws bool) []lua.Value {
+func redisCall(c lua.Call, throws bool) int {
 	r := c.Host.(*execution)
 	argv, bytes, text := commandArgs(c)
-	var v *lua.Table
+	var failure lua.Value
 	if text != "" {
-		v = singleFieldTable("err", text)
+		failure = errorTable(c.VM, text)
+	} else if reply := r.runMetered(argv, bytes); reply.Kind == command.Error {
+		failure = commandError(c.VM, reply.Text+string(reply.Bytes))
 	} else {
-		if r.call.Monitored {
-			r.call.Executed = append(r.call.Executed, ExecutedCommand{r.db, argv})
-		}
-		reply, size := r.runCommand(argv)
-		c.ChargeSteps(callSteps + (bytes+size)/64)
-		c.ChargeBytes(len(reply.Bytes))
-		r.hits, r.misses = r.hits+reply.Hits, r.misses+reply.Misses
-		if reply.Kind != command.Error {
-			return c.One(r.toLua(&reply))
-		}
-		v = commandError(reply.Text + string(reply.Bytes))
+		return c.Return(r.toLua(&reply))
 	}
 	if throws {
-		c.Throw(v)
+		c.Throw(failure)
 	}
-	return c.One(v)
+	return c.Return(failure)
+}
+
+// runMetered runs a command whose arguments have the given bytes, and counts its cost.
+func (r *execution) runMetered(argv [][]byte, bytes int) command.Reply {
+	c := r.call
+	records := len(c.Effects) + len(c.Denied)
+	if c.Monitored {
+		c.Executed = append(c.Executed, ExecutedCommand{r.db, argv})
+	}
+	reply, size := r.runCommand(argv)
+	if c.Monitored || len(c.Effects)+len(c.Denied) > records {
+		r.Retain(recordBytes + argumentBytes*len(argv) + bytes + bytes/4)
+	}
+	r.ChargeSteps(callSteps + (bytes+size)/64)
+	r.ChargeBytes(len(reply.Bytes))
+	r.hits, r.misses = r.hits+reply.Hits, r.misses+reply.Misses
+	return reply
 }
 
 // commandArgs converts the Lua arguments to command arguments. text is an error reply, or "".
 func commandArgs(c lua.Call) (argv [][]byte, bytes int, text string) {
-	argv = make([][]byte, len(c.Args))
-	for i, v := range c.Args {
-		switch v := v.(type) {
-		case string:
-			argv[i] = []byte(v)
-		case float64:
-			argv[i] = []byte(formatExact(v))
-		default:
-			text = "ERR Lua redis lib command arguments must be strings or integers"
+	if c.Count == 0 {
+		return nil, 0, "ERR Please specify at least one argument for this redis lib call"
+	}
+	c.ChargeBytes(argumentBytes * c.Count)
+	argv = make([][]byte, c.Count)
+	var free []byte
+	for i := range argv {
+		v := c.Arg(i + 1)
+		s, ok := v.Str()
+		if c.Work(1); v.Type() == lua.TypeNumber {
+			var digits [32]byte
+			s = string(appendArgument(digits[:0], v.Num()))
+		} else if !ok {
+			return nil, 0, "ERR Lua redis lib command arguments must be strings or integers"
 		}
-		bytes += len(argv[i])
+		if free == nil || len(s) > cap(free) {
+			room := max(len(s), min(maxShortArgument, 16*(len(argv)-i)))
+			c.ChargeBytes(room)
+			free = make([]byte, 0, room)
+		}
+		argv[i], free, bytes = c.AppendText(free[:0:len(s)], s), free[len(s):len(s)], bytes+len(s)
 	}
-	c.ChargeBytes(bytes)
-	if len(argv) == 0 {
-		text = "ERR Please specify at least one argument for this redis lib call"
-	}
-	return argv, bytes, text
+	return argv, bytes, ""
 }

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
 	"math/bits"
@@ -11,7 +12,7 @@ import (
 )
 
 // structLibrary is the "struct" library, which packs and unpacks binary data for scripts.
-var structLibrary = lua.Library(map[string]func(c lua.Call) []lua.Value{
+var structLibrary = lua.Library(map[string]lua.Func{
 	"pack": packStruct, "unpack": unpackStruct, "size": sizeOfStruct,
 }, nil)
 
@@ -71,6 +72,7 @@ func (f *structFormat) parseCount(fallback int) int {
 	if len(rest) == len(f.text) {
 		return fallback
 	}
+	f.c.Work((len(f.text) - len(rest)) / 16)
 	n := 0
 	for _, d := range f.text[:len(f.text)-len(rest)] {
 		if n = 10*n + int(d-'0'); n > math.MaxInt32 {
@@ -95,57 +97,43 @@ func (f *structFormat) applyControl(option byte) {
 	}
 }
 
-func packStruct(c lua.Call) []lua.Value {
-	f := newStructFormat(c)
-	var b []byte
-	arg := 2
-	for {
+func packStruct(c lua.Call) int {
+	f, b := newStructFormat(c), c.NewBuffer()
+	c.Push(lua.Nil) // Redis reports the first missing argument as nil
+	c.Count++
+	for arg := 2; ; arg, f.pos = arg+1, b.Len() {
 		option, size, padding := f.next()
-		if option == 0 {
-			return c.One(c.String(string(b)))
+		for range padding {
+			b.AddByte(0)
 		}
-		c.ChargeBytes(padding + size)
-		b = append(b, make([]byte, padding)...)
 		switch option {
+		case 0:
+			return c.Return(b.Finish())
 		case 'x':
-			b = append(b, 0)
+			b.AddByte(0)
 			arg--
 		case 'f':
-			b = append(b, f.applyByteOrder(binary.LittleEndian.AppendUint32(nil, math.Float32bits(float32(c.Num(arg)))))...)
+			f.addInteger(&b, uint64(math.Float32bits(float32(c.Num(arg)))), size)
 		case 'd':
-			b = append(b, f.applyByteOrder(binary.LittleEndian.AppendUint64(nil, math.Float64bits(c.Num(arg))))...)
+			f.addInteger(&b, math.Float64bits(c.Num(arg)), size)
 		case 'c', 's':
 			s := c.Str(arg)
-			if size == 0 {
-				size = len(s)
-			}
 			if len(s) < size {
 				c.ArgError(arg+1, "string too short")
 			}
-			c.ChargeBytes(size)
-			if b = append(b, s[:size]...); option == 's' {
-				b = append(b, 0)
+			if b.Add(s[:cmp.Or(size, len(s))]); option == 's' {
+				b.AddByte(0)
 			}
 		default:
-			b = append(b, f.applyByteOrder(encodeInteger(c.Num(arg), size))...)
+			f.addInteger(&b, lua.ToUint(c.Num(arg)), size)
 		}
-		arg++
-		f.pos = len(b)
 	}
 }
 
-// encodeInteger encodes n as a little-endian integer of size bytes.
-func encodeInteger(n float64, size int) []byte {
-	v := int64(lua.ToInt(n))
-	if n >= 1<<63 && n < 1<<64 {
-		v = int64(uint64(n))
-	}
-	b := make([]byte, size)
-	for i := range b {
-		b[i] = byte(v)
-		v >>= 8
-	}
-	return b
+func (f *structFormat) addInteger(b *lua.Buffer, n uint64, size int) {
+	var field [maxIntBytes]byte
+	binary.LittleEndian.PutUint64(field[:], n)
+	b.Add(string(f.applyByteOrder(field[:size])))
 }
 
 // applyByteOrder converts b in place between little-endian and the format's byte order.
@@ -156,53 +144,55 @@ func (f *structFormat) applyByteOrder(b []byte) []byte {
 	return b
 }
 
-func unpackStruct(c lua.Call) []lua.Value {
+func unpackStruct(c lua.Call) int {
 	f, data := newStructFormat(c), c.Str(2)
 	if f.pos = c.IntOr(3, 1) - 1; f.pos < 0 {
 		c.ArgError(3, "offset must be 1 or greater")
 	}
-	var list []lua.Value
 	for {
 		option, size, padding := f.next()
 		if option == 0 {
-			return append(list, float64(f.pos+1))
+			c.Push(lua.Int(f.pos + 1))
+			return len(c.Pushed())
 		}
 		f.pos += padding
-		if f.pos > len(data) || size > len(data)-f.pos {
-			c.ArgError(2, "data string too short")
-		}
-		switch option {
-		case 'x':
-			f.pos++
-			continue
-		case 's':
-			if size = strings.IndexByte(data[f.pos:], 0); size < 0 {
+		switch f.requireData(data, size); {
+		case option == 'x':
+		case option == 's':
+			end := c.IndexFrom(data, "\x00", f.pos)
+			if end < 0 {
 				c.Fail("unfinished string in data")
 			}
-			list = append(list, c.String(data[f.pos:f.pos+size]))
-			f.pos += size + 1
-			continue
-		case 'c':
-			if size == 0 {
-				n, ok := lua.Value(nil), false
-				if len(list) > 0 {
-					n = list[len(list)-1]
-				}
-				var before float64
-				if before, ok = n.(float64); !ok {
-					c.Fail("format 'c0' needs a previous size")
-				}
-				list = list[:len(list)-1]
-				if size = lua.ToInt(before); size < 0 || size > len(data)-f.pos {
-					c.ArgError(2, "data string too short")
-				}
-			}
-			list = append(list, c.String(data[f.pos:f.pos+size]))
+			c.Push(c.Substring(c.Arg(2), f.pos, end))
+			f.pos = end + 1
+		case option == 'c' && size == 0:
+			size = f.previousSize()
+			f.requireData(data, size)
+			c.Pushed()[len(c.Pushed())-1] = c.Substring(c.Arg(2), f.pos, f.pos+size)
+		case option == 'c':
+			c.Push(c.Substring(c.Arg(2), f.pos, f.pos+size))
 		default:
-			list = append(list, f.decodeNumber(option, []byte(data[f.pos:f.pos+size])))
+			c.Push(lua.Number(f.decodeNumber(option, []byte(data[f.pos:f.pos+size]))))
 		}
 		f.pos += size
 	}
+}
+
+func (f *structFormat) requireData(data string, size int) {
+	if size < 0 || f.pos < 0 || size > len(data)-f.pos {
+		f.c.ArgError(2, "data string too short")
+	}
+}
+
+// previousSize returns the last unpacked value, which is the length for the option c0.
+func (f *structFormat) previousSize() int {
+	if values := f.c.Pushed(); len(values) > 0 {
+		if n, ok := f.c.ToNumber(values[len(values)-1]); ok {
+			return lua.ToInt(n)
+		}
+	}
+	f.c.Fail("format 'c0' needs a previous size")
+	return 0
 }
 
 // decodeNumber decodes an integer or floating-point field.
@@ -225,17 +215,17 @@ func (f *structFormat) decodeNumber(option byte, b []byte) float64 {
 	return float64(v)
 }
 
-func sizeOfStruct(c lua.Call) []lua.Value {
+func sizeOfStruct(c lua.Call) int {
 	f := newStructFormat(c)
 	for {
 		option, size, padding := f.next()
 		switch {
 		case option == 0:
-			return c.One(float64(f.pos))
+			return c.Return(lua.Int(f.pos))
 		case option == 's':
-			c.ArgError(1, "variable-size format in 'size'")
+			c.ArgError(1, "option 's' has no fixed size")
 		case option == 'c' && size == 0:
-			c.ArgError(1, "variable-length format in 'size'")
+			c.ArgError(1, "option 'c0' has no fixed size")
 		}
 		f.pos += padding + size
 	}

@@ -20,13 +20,14 @@ type Library struct {
 	Source    string
 	Functions []Function // in order of registration
 	Failure   string     // the error reply with which a stored library has failed to load, or ""
-	setup     Limits     // what its program uses
+	Log       Log        // of the run that has loaded it
+	steps     int64      // operations of its program
 }
 
 // Function is a function that a library has registered.
 type Function struct {
 	Name        string
-	Description lua.Value // a string, or nil
+	Description any // a string, or nil
 	Flags       []string
 	script      *Script
 }
@@ -37,39 +38,36 @@ var functionFlags = []string{"no-writes", "allow-oom", "allow-stale", "no-cluste
 // errInvalidName is Redis' text for both libraries and functions.
 const errInvalidName = "ERR Library names can only contain letters, numbers, or underscores(_) and must be at least one character long"
 
-// loadLimits bound the run of a library's program when it is loaded.
-var loadLimits = Limits{Steps: 10_000_000, Bytes: 32 << 20}
-
 // CompileLibrary compiles a library and runs its program. text is an error reply, or "". The limits of that
 // run are fixed, so that a stored library loads whatever the settings of a later router are.
 func CompileLibrary(source string) (l *Library, text string) {
 	if len(source) > maxSource {
-		return nil, "ERR the library exceeds the size limit of 256 KiB"
+		return nil, "ERR the library exceeds the size limit of 4 MiB"
 	}
 	l = &Library{Source: source}
 	if l.Name, text = parseLibraryName(source); text != "" {
 		return nil, text
 	}
-	program, err := lua.Compile(source[strings.IndexByte(source, '\n'):], libraryChunk, globals)
+	program, err := lua.Compile(source[strings.IndexByte(source, '\n'):], libraryChunk, nil)
 	if err != nil {
 		return nil, "ERR Error compiling function: " + err.Error()
 	}
-	vm := lua.NewVM(loadLimits, 0)
+	vm := lua.NewVM(nil, 0)
 	reg := registration{names: map[string]bool{}}
 	var raised *lua.Error
-	switch limit := lua.CatchLimit(func() { raised = reg.run(vm, program) }); {
+	switch limit := vm.CatchLimit(func() { raised = reg.run(vm, program) }); {
 	case limit != "":
-		return nil, "ERR FUNCTION LOAD timeout: the code outside the library's functions exceeded the limit on " + limit
+		return nil, "ERR FUNCTION LOAD timeout: the code outside the library's functions exceeded the limit on " + string(limit)
 	case raised != nil:
 		return nil, "ERR Error registering functions: " + errorMessage(raised)
 	case len(reg.functions) == 0:
 		return nil, "ERR No functions registered"
 	}
-	l.Functions, l.setup = reg.functions, vm.Used()
+	l.Functions, l.Log, l.steps = reg.functions, reg.log, vm.LimitedSteps()
 	for i := range l.Functions {
 		f := &l.Functions[i]
 		f.script = &Script{
-			program: program, function: f.Name, setup: l.setup, hasShebang: true, noCluster: slices.Contains(f.Flags, "no-cluster"),
+			program: program, function: f.Name, hasShebang: true, noCluster: slices.Contains(f.Flags, "no-cluster"),
 			noWrites: slices.Contains(f.Flags, "no-writes"), allowOOM: slices.Contains(f.Flags, "allow-oom"),
 			crossSlot: slices.Contains(f.Flags, "allow-cross-slot-keys"),
 		}
@@ -117,38 +115,30 @@ func isValidName(name string) bool {
 }
 
 // registration is the state of one run of a library's program. It either collects all functions, if names is
-// not nil, or finds the callback of one.
+// not nil, or pins the callback of one in the VM.
 type registration struct {
 	names     map[string]bool // in lower case
 	functions []Function
 
-	wanted   string
-	callback lua.Value
+	wanted string
+	log    Log
 }
 
 // run runs a library's program. As in Redis, the program sees hardly any globals, so its result is always the
 // same.
 func (r *registration) run(vm *lua.VM, program *lua.Program) *lua.Error {
-	host := vm.Host
-	vm.Host, vm.Restricted = r, loadGlobals
+	vm.Host, vm.Globals = r, loadGlobals
 	_, err := vm.Run(program)
-	vm.Host, vm.Restricted = host, nil
 	return err
 }
 
 // loadGlobals are the global variables of a library's program.
-var loadGlobals = map[string]lua.Value{
-	"redis": lua.Library(map[string]func(c lua.Call) []lua.Value{"register_function": registerFunction, "log": logLine}, map[string]lua.Value{
-		"LOG_DEBUG": 0.0, "LOG_VERBOSE": 1.0, "LOG_NOTICE": 2.0, "LOG_WARNING": 3.0,
-		"REDIS_VERSION": version, "REDIS_VERSION_NUM": float64(versionNumber),
-	}).WithMeta(lua.Library(map[string]func(c lua.Call) []lua.Value{"__index": func(c lua.Call) []lua.Value {
-		c.Fail("Script attempted to access nonexistent global variable '%s'", c.Str(2))
-		return nil
-	}}, nil)),
-}
+var loadGlobals = lua.Library(nil, map[string]lua.Value{
+	"redis": lua.Library(map[string]lua.Func{"register_function": registerFunction, "log": logLine}, redisConstants).Strict().Value(),
+}).Strict()
 
 // registerFunction implements redis.register_function.
-func registerFunction(c lua.Call) []lua.Value {
+func registerFunction(c lua.Call) int {
 	r, loading := c.Host.(*registration)
 	if !loading {
 		raiseError(c, "ERR redis.register_function can only be called on FUNCTION LOAD command")
@@ -159,7 +149,7 @@ func registerFunction(c lua.Call) []lua.Value {
 	switch {
 	case r.names == nil:
 		if f.Name == r.wanted {
-			r.callback = callback
+			c.Pinned = callback
 		}
 	case !isValidName(f.Name):
 		raiseError(c, errInvalidName)
@@ -168,38 +158,37 @@ func registerFunction(c lua.Call) []lua.Value {
 	default:
 		r.names[strings.ToLower(f.Name)], r.functions = true, append(r.functions, f)
 	}
-	return nil
+	return 0
 }
 
 // parseRegistration parses the arguments of redis.register_function: a name and a callback, or one table.
 func parseRegistration(c lua.Call) (f Function, callback lua.Value) {
-	switch len(c.Args) {
+	switch c.Count {
 	case 1:
-		t, ok := c.Arg(1).(*lua.Table)
-		if !ok {
+		t := c.Arg(1).Table()
+		if t == nil {
 			raiseError(c, "ERR calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments).")
 		}
 		return parseNamedArguments(c, t)
 	case 2:
-		name, ok := lua.ToString(c.Arg(1))
+		name, ok := c.Arg(1).ToString()
 		if !ok {
 			raiseError(c, "ERR first argument to redis.register_function must be a string")
 		}
-		if lua.TypeName(c.Arg(2)) != "function" {
+		if c.Arg(2).Type() != lua.TypeFunction {
 			raiseError(c, "ERR second argument to redis.register_function must be a function")
 		}
 		return Function{Name: name}, c.Arg(2)
 	}
 	raiseError(c, "ERR wrong number of arguments to redis.register_function")
-	return f, nil
+	return f, lua.Nil
 }
 
 func parseNamedArguments(c lua.Call, t *lua.Table) (f Function, callback lua.Value) {
 	named := false
-	c.ChargeSteps(t.Size())
-	t.Pairs(func(key, value lua.Value) bool {
-		option, _ := key.(string)
-		text, isString := lua.ToString(value)
+	for key, value := range c.Pairs(t) {
+		option, _ := key.Str()
+		text, isString := value.ToString()
 		switch option = strings.ToLower(option[:min(len(option), 16)]); {
 		case (option == "function_name" || option == "description") && !isString:
 			raiseError(c, "ERR "+option+" argument given to redis.register_function must be a string")
@@ -207,7 +196,7 @@ func parseNamedArguments(c lua.Call, t *lua.Table) (f Function, callback lua.Val
 			f.Name, named = text, true
 		case option == "description":
 			f.Description = text
-		case option == "callback" && lua.TypeName(value) != "function":
+		case option == "callback" && value.Type() != lua.TypeFunction:
 			raiseError(c, "ERR callback argument given to redis.register_function must be a function")
 		case option == "callback":
 			callback = value
@@ -216,26 +205,25 @@ func parseNamedArguments(c lua.Call, t *lua.Table) (f Function, callback lua.Val
 		default:
 			raiseError(c, "ERR unknown argument given to redis.register_function")
 		}
-		return true
-	})
+	}
 	if !named {
 		raiseError(c, "ERR redis.register_function must get a function name argument")
 	}
-	if callback == nil {
+	if callback.IsNil() {
 		raiseError(c, "ERR redis.register_function must get a callback argument")
 	}
 	return f, callback
 }
 
 func parseFunctionFlags(c lua.Call, value lua.Value) (flags []string) {
-	t, ok := value.(*lua.Table)
-	if !ok {
+	t := value.Table()
+	if t == nil {
 		raiseError(c, "ERR flags argument to redis.register_function must be a table representing function flags")
 	}
-	c.ChargeSteps(t.Len())
 	given := 0
-	for i := 1; t.Index(i) != nil; i++ {
-		name, _ := t.Index(i).(string)
+	for i := 1; !t.Index(i).IsNil(); i++ {
+		c.ChargeSteps(1)
+		name, _ := t.Index(i).Str()
 		at := slices.IndexFunc(functionFlags, func(f string) bool { return strings.EqualFold(f, name) })
 		if at < 0 {
 			raiseError(c, "ERR unknown flag given")

@@ -20,7 +20,7 @@ const errLibrariesFull = "ERR function libraries are limited to 4 MiB in total; 
 
 // size returns the bytes for which a library counts: one for each byte of source and each operation of its
 // program, and at least 1 KiB.
-func (l *Library) size() int { return max(len(l.Source)+int(l.setup.Steps), 1<<10) }
+func (l *Library) size() int { return max(len(l.Source)+int(l.steps), 1<<10) }
 
 // Find returns the function with this name, in any letter case, or nil.
 func (s Libraries) Find(function string) *Script { return s.functions[strings.ToLower(function)] }

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"cmp"
 	"crypto/sha1"
 	"encoding/hex"
 	"slices"
@@ -14,12 +15,8 @@ import (
 // chunk is the name of every script in error messages.
 const chunk = "@user_script"
 
-// maxSource is the maximum script length in bytes. A script of that length compiles in about 10 ms.
-const maxSource = 256 << 10
-
-// maxAnalyzedSource is the length in bytes up to which a script's keys are analyzed, which takes longer than
-// its compilation.
-const maxAnalyzedSource = 32 << 10
+// maxSource is the maximum length of a script or a library, in bytes.
+const maxSource = 4 << 20
 
 // Script is a compiled script, or a function of a library. It is immutable, so calls may share it.
 type Script struct {
@@ -31,8 +28,10 @@ type Script struct {
 	declaresKeys                                         bool
 
 	function string // the name of a function, whose program is that of its library; "" for a script
-	setup    Limits // what the library's program uses
 }
+
+// Name returns the name of a function, or the SHA-1 of a script.
+func (s *Script) Name() string { return cmp.Or(s.function, s.SHA) }
 
 // Source returns the text of the script.
 func (s *Script) Source() string { return s.source }
@@ -49,23 +48,22 @@ func SHA(source []byte) string {
 // Compile compiles a script. text is an error reply, or "".
 func Compile(source []byte) (s *Script, text string) {
 	if len(source) > maxSource {
-		return nil, "ERR the script exceeds the size limit of 256 KiB"
+		return nil, "ERR the script exceeds the size limit of 4 MiB"
 	}
 	s = &Script{SHA: SHA(source), source: string(source)}
 	body := s.source
 	if strings.HasPrefix(body, "#!") {
-		first, rest, _ := strings.Cut(body, "\n")
+		first, _, _ := strings.Cut(body, "\n")
 		if text := s.parseShebang(first); text != "" {
 			return nil, text
 		}
-		body = "\n" + rest
+		body = body[len(first):]
 	}
-	p, err := lua.Compile(body, chunk, globals)
+	p, err := lua.Compile(body, chunk, keyPositions)
 	if err != nil {
 		return nil, "ERR Error compiling script (new function): " + err.Error()
 	}
-	s.program = p
-	s.declaresKeys = len(body) <= maxAnalyzedSource && lua.UsesOnlyKeys(body, globals, keyPositions)
+	s.program, s.declaresKeys = p, p.UsesOnlyKeys()
 	return s, ""
 }
 

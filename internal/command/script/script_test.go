@@ -111,7 +111,7 @@ func TestCompile(t *testing.T) {
 		"#!lua flags=no-writes\nreturn 1":           "",
 		"#!lua name=x\nreturn 1":                    "ERR Unknown lua shebang option: name=x",
 		"return (":                                  "ERR Error compiling script (new function): user_script:1: ",
-		"return '" + strings.Repeat("x", maxSource): "ERR the script exceeds the size limit of 256 KiB",
+		"return '" + strings.Repeat("x", maxSource): "ERR the script exceeds the size limit of 4 MiB",
 	} {
 		if _, text := Compile([]byte(source)); !strings.HasPrefix(text, want) || (text == "") != (want == "") {
 			t.Errorf("%.50s: %q, want %q", source, text, want)

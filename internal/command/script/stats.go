@@ -52,20 +52,20 @@ func firstWord(text string) string {
 const countedField = "ignore_error_stats_update"
 
 // commandError returns the Lua table for a command's error reply.
-func commandError(text string) *lua.Table {
-	t := singleFieldTable("err", text)
-	t.Set(countedField, true)
+func commandError(vm *lua.VM, text string) lua.Value {
+	t := errorTable(vm, text)
+	vm.Set(t.Table(), vm.String(countedField), lua.Bool(true))
 	return t
 }
 
 // uncountReturnedError removes v from the error counts if it is a command's error that the script returns
 // or raises.
 func (c *Stats) uncountReturnedError(v lua.Value) {
-	t, ok := v.(*lua.Table)
-	if !ok || t.Get(countedField) != true {
+	t := v.Table()
+	if t == nil || t.Field(countedField) != lua.Bool(true) {
 		return
 	}
-	text, _ := t.Get("err").(string)
+	text, _ := t.Field("err").Str()
 	if word := firstWord(text); c.Errors[word] > 0 {
 		c.Errors[word]--
 	}

@@ -1,210 +1,204 @@
 package lua
 
-import (
-	"errors"
-	"fmt"
-	"strings"
+import "errors"
 
-	"github.com/yuin/gopher-lua/ast"
-	"github.com/yuin/gopher-lua/parse"
+const (
+	// maxTreeDepth limits the recursion over a syntax tree. A chain such as a + b + c is as deep as it is long.
+	maxTreeDepth = 5000
+	// mapEntryBytes is the charge for an entry in one of the compiler's maps.
+	mapEntryBytes = 96
 )
 
-// Program is a compiled program. Any number of VMs may run it.
-type Program struct {
-	main    *prototype
-	globals map[string]Value
+// Compile compiles a program, in bounded time and memory. positions may be nil; see UsesOnlyKeys.
+func Compile(source, chunk string, positions KeyPositions) (p *Program, err error) {
+	vm := NewVM(nil, 0)
+	var raised *Error
+	limit := vm.CatchLimit(func() {
+		raised = vm.try(func() {
+			tree := vm.parse(source, chunk)
+			p = vm.compile(tree, source, chunk)
+			p.onlyKeys = positions != nil && usesOnlyKeys(tree, positions)
+		})
+	})
+	if limit != "" {
+		return nil, errors.New("the code is too large to compile; pass data as arguments")
+	}
+	if raised != nil {
+		text, _ := raised.Value.Str()
+		return nil, errors.New(text)
+	}
+	p.mark = exempt
+	for _, v := range p.constants {
+		if s, ok := v.o.(*str); ok {
+			s.share()
+			p.bytes += stringBytes + heapSize(len(s.s))
+		}
+	}
+	return p, nil
 }
 
-// maxDepth is the maximum nesting depth of a program's syntax.
-const maxDepth = 200
-
-// prototype is a compiled function, shared by all its closures.
-type prototype struct {
-	chunk    string // chunk name; see chunkID
-	line     int
-	params   int
-	variadic bool
-	locals   int         // number of local variable slots
-	vars     []*variable // parameters
-	depth    int         // maximum nesting depth of its syntax
-	upvalues []upvalue   // variables captured from enclosing functions
-	body     func(f *frame) signal
+// compilation is the state that the functions of a program share while they are compiled.
+type compilation struct {
+	vm        *VM
+	program   *Program
+	constants map[constantKey]int32
+	depth     int
 }
 
-// variable is a local variable, as the compiler sees it.
-type variable struct {
-	name     string
-	slot     int  // index in frame.locals
-	captured bool // captured by an inner function, so the slot holds a *cell
+type constantKey struct {
+	kind nodeKind
+	text string
 }
 
-// upvalue describes where a new closure finds a captured variable in the enclosing function.
-type upvalue struct {
-	name  string
-	local bool // true for a local of the enclosing function, false for one of its upvalues
-	index int
-}
-
-// compiler compiles one function.
+// compiler compiles one function. It allocates registers as a stack: variables first, temporaries above.
 type compiler struct {
-	outer  *compiler
-	code   *prototype
-	global map[string]Value
-	scope  []*variable
-	depth  int
-	loops  int // number of loops around the current statement
-	nodes  int // number of operations compiled so far; see measureCost
+	*compilation
+	outer    *compiler
+	scope    *functionScope
+	code     *prototype
+	upvalues map[*variable]int32
+	free     int32    // the first unused register
+	breaks   jumpList // out of the innermost loop
 }
 
-// Compile compiles a program with the given read-only globals. A chunk name starts with @ or =; otherwise
-// it is treated as source text. Errors are worded as in Lua, as far as the parser allows.
-func Compile(source, chunk string, globals map[string]Value) (p *Program, err error) {
-	tree, err := parse.Parse(strings.NewReader(source), "")
-	if err != nil {
-		return nil, syntaxError(err, chunkID(chunk), strings.Count(source, "\n")+1)
-	}
-	defer func() {
-		switch e := recover().(type) {
-		case nil:
-		case compileError:
-			p, err = nil, errors.New(string(e))
-		default:
-			panic(e)
+func (vm *VM) compile(tree *node, source, chunk string) *Program {
+	// Names refer to the source, which may be half of the string that it keeps in memory.
+	p := &Program{chunk: chunk, bytes: containerSize[Program]() + 2*heapSize(len(source)+len(chunk))}
+	root := compiler{compilation: &compilation{vm: vm, program: p, constants: map[constantKey]int32{}}}
+	p.main = root.compileFunction(tree)
+	p.bytes += sliceSize(p.constants)
+	return p
+}
+
+func (c *compiler) compileFunction(n *node) *prototype {
+	c.vm.ChargeBytes(heapSize(sizeOf[prototype]()))
+	parameters, scope := n.children[0].children, n.function
+	code := &prototype{program: c.program, parameters: len(parameters), variadic: scope.variadic}
+	inner := &compiler{compilation: c.compilation, outer: c, scope: scope, code: code, upvalues: map[*variable]int32{}}
+	inner.bindAll(parameters, inner.reserve(len(parameters)))
+	if scope.arg != nil && scope.arg.used {
+		op, r := opArgTable, inner.reserve(1)
+		if scope.usesVarargs {
+			op = opNil
 		}
-	}()
-	c := &compiler{code: &prototype{chunk: chunk, line: 1, variadic: true}, global: globals}
-	c.function(tree)
-	return &Program{c.code, globals}, nil
+		inner.emit(n, op, r, 1, 0)
+		inner.bind(n, scope.arg, r)
+	}
+	inner.compileStatement(n.children[1])
+	inner.emit(n, opReturn, 0, 0, 0)
+	c.program.bytes += heapSize(sizeOf[prototype]()) + sliceSize(code.instructions) + sliceSize(code.lines) +
+		sliceSize(code.names) + sliceSize(code.inner) + sliceSize(code.captures)
+	return code
 }
 
-// chunkID returns the abbreviated chunk name used in error messages, as in the reference implementation.
-func chunkID(chunk string) string {
-	if chunk != "" && (chunk[0] == '@' || chunk[0] == '=') {
-		return chunk[1:min(len(chunk), 60)]
+// descend enters a level of the tree. The caller decrements depth when it leaves.
+func (c *compiler) descend(n *node) {
+	if c.depth++; c.depth > maxTreeDepth {
+		c.vm.failSyntax(c.program.chunk, n.line, errSyntaxDepth)
 	}
-	line := chunk[:min(len(chunk), 43)]
-	if end := strings.IndexAny(line, "\r\n"); end >= 0 {
-		line = line[:end]
-	}
-	if len(line) < len(chunk) {
-		line += "..."
-	}
-	return `[string "` + line + `"]`
+	c.vm.ChargeRecursion(2 * c.depth)
 }
 
-func syntaxError(err error, chunk string, last int) error {
-	var e *parse.Error
-	if !errors.As(err, &e) {
-		return err
-	}
-	if e.Pos.Line == parse.EOF {
-		return fmt.Errorf("%s:%d: %s near '<eof>'", chunk, last, e.Message)
-	}
-	return fmt.Errorf("%s:%d: %s near '%s'", chunk, e.Pos.Line, e.Message, e.Token)
+// reserve allocates n registers, and returns the first.
+func (c *compiler) reserve(n int) int32 {
+	c.free += int32(n)
+	c.code.registers = max(c.code.registers, int(c.free))
+	return c.free - int32(n)
 }
 
-type compileError string
-
-func (c *compiler) fail(n ast.PositionHolder, format string, args ...any) {
-	panic(compileError(fmt.Sprintf("%s:%d: ", chunkID(c.code.chunk), n.Line()) + fmt.Sprintf(format, args...)))
-}
-
-// enter descends one level in the syntax tree, and must be paired with leave.
-func (c *compiler) enter(n ast.PositionHolder) {
-	c.nodes++
-	c.depth++
-	c.code.depth = max(c.code.depth, c.depth)
-	if c.depth > maxDepth {
-		c.fail(n, "chunk has too many syntax levels")
+// bind starts the life of a variable whose first value is in a register.
+func (c *compiler) bind(at *node, v *variable, register int32) {
+	if v.register = register; v.captured {
+		c.emit(at, opNewCell, register, 0, 0)
 	}
 }
 
-func (c *compiler) leave() { c.depth-- }
-
-// measureCost calls do and returns the number of operations that it compiled.
-func (c *compiler) measureCost(do func()) int {
-	before := c.nodes
-	do()
-	return c.nodes - before
+func (c *compiler) bindAll(variables []*node, first int32) {
+	for i, n := range variables {
+		c.bind(n, n.variable, first+int32(i))
+	}
 }
 
-func (c *compiler) function(body []ast.Stmt) {
-	run := c.block(body)
-	c.code.body = run
-}
-
-// declare adds a local variable, which is in scope until the end of the block.
-func (c *compiler) declare(name string) *variable {
-	v := &variable{name: name, slot: len(c.scope)}
-	c.scope = append(c.scope, v)
-	c.code.locals = max(c.code.locals, len(c.scope))
-	return v
-}
-
-func (c *compiler) local(name string) *variable {
-	for i := len(c.scope) - 1; i >= 0; i-- {
-		if c.scope[i].name == name {
-			return c.scope[i]
+// upvalue returns the index under which the function captures a variable.
+func (c *compiler) upvalue(v *variable) int32 {
+	i, ok := c.upvalues[v]
+	if !ok {
+		from := v.register
+		if v.owner != c.outer.scope {
+			from = ^c.outer.upvalue(v)
 		}
+		c.vm.ChargeBytes(mapEntryBytes)
+		i = int32(len(c.code.captures))
+		c.upvalues[v], c.code.captures = i, append(c.code.captures, from)
 	}
-	return nil
+	return i
 }
 
-// resolveUpvalue returns the index in prototype.upvalues of an enclosing function's variable, adding it if
-// needed. It returns -1 if there is no such variable.
-func (c *compiler) resolveUpvalue(name string) int {
-	for i, u := range c.code.upvalues {
-		if u.name == name {
-			return i
+// constant returns the operand for a literalExpr or a stringExpr.
+func (c *compiler) constant(kind nodeKind, text string) int32 {
+	key, p := constantKey{kind, text}, c.program
+	if i, ok := c.constants[key]; ok {
+		return i
+	}
+	var v Value
+	switch {
+	case kind == stringExpr:
+		v = c.vm.String(text)
+	case text == "true" || text == "false":
+		v = Bool(text == "true")
+	case text != "nil":
+		n, _ := ParseNumber(text)
+		v = Number(n)
+	}
+	c.vm.ChargeBytes(mapEntryBytes)
+	i := ^int32(len(p.constants))
+	c.constants[key], p.constants = i, append(grow(c.vm, p.constants, 1), v)
+	return i
+}
+
+// here returns the index of the next instruction.
+func (c *compiler) here() int32 { return int32(len(c.code.instructions)) }
+
+func (c *compiler) last() *instruction { return &c.code.instructions[c.here()-1] }
+
+// emit adds an instruction on the line of a node.
+func (c *compiler) emit(at *node, op opcode, a, b, third int32) {
+	c.vm.Work(2)
+	c.code.instructions = append(grow(c.vm, c.code.instructions, 1), instruction{op: op, a: a, b: b, c: third})
+	c.code.lines = append(grow(c.vm, c.code.lines, 1), at.line)
+}
+
+// nameOperands records the expressions from which the operands of the last instruction come.
+func (c *compiler) nameOperands(operands ...*node) {
+	for i, n := range operands {
+		n = n.withoutParens()
+		if n.kind < localExpr || n.kind > methodExpr {
+			continue
 		}
-	}
-	if c.outer == nil {
-		return -1
-	}
-	u := upvalue{name: name}
-	if v := c.outer.local(name); v != nil {
-		v.captured, u.local, u.index = true, true, v.slot
-	} else if u.index = c.outer.resolveUpvalue(name); u.index < 0 {
-		return -1
-	}
-	c.code.upvalues = append(c.code.upvalues, u)
-	return len(c.code.upvalues) - 1
-}
-
-// initialize creates a new instance of the variable with the given value.
-func (v *variable) initialize(f *frame, o operand) {
-	if v.captured {
-		o = newCell(o)
-	}
-	f.locals[v.slot] = o
-}
-
-func newCell(o operand) operand { return operand{v: &cell{o.value()}} }
-
-// functionExpr compiles a function expression.
-func (c *compiler) functionExpr(n *ast.FunctionExpr, self bool) func(f *frame) Value {
-	inner := &compiler{outer: c, code: &prototype{chunk: c.code.chunk, line: n.Line(), variadic: n.ParList.HasVargs}, global: c.global, depth: c.depth}
-	names := n.ParList.Names
-	if self {
-		names = append([]string{"self"}, names...)
-	}
-	for _, name := range names {
-		inner.code.vars = append(inner.code.vars, inner.declare(name))
-	}
-	inner.code.params = len(names)
-	inner.function(n.Stmts)
-	inner.code.depth -= c.depth
-	done := inner.code
-	return func(f *frame) Value {
-		f.vm.ChargeBytes(callBytes)
-		fn := &function{code: done, upvalues: make([]*cell, len(done.upvalues))}
-		for i, u := range done.upvalues {
-			if u.local {
-				fn.upvalues[i] = f.locals[u.index].v.(*cell)
-			} else {
-				fn.upvalues[i] = f.upvalues[u.index]
+		name := n.text
+		if n.kind == indexExpr {
+			name = "?"
+			if key := n.children[1].withoutParens(); key.kind == stringExpr {
+				name, _ = c.program.constants[^c.constant(stringExpr, key.text)].Str()
 			}
 		}
-		return fn
+		c.code.names = append(grow(c.vm, c.code.names, 1), operandName{c.here() - 1, int16(i), n.kind, name})
+	}
+}
+
+// jumpList holds jumps whose common target is not known yet. It is 1 + the index of the last, whose operand a
+// holds the rest of the list, or 0.
+type jumpList int32
+
+// emitJump adds an instruction that jumps, and puts it on a list.
+func (c *compiler) emitJump(list *jumpList, at *node, op opcode, when bool, left, right int32) {
+	c.emit(at, op, int32(*list), left, right)
+	c.last().when, *list = when, jumpList(c.here())
+}
+
+func (c *compiler) setTarget(list jumpList, target int32) {
+	for list != 0 {
+		in := &c.code.instructions[list-1]
+		list, in.a = jumpList(in.a), target
 	}
 }

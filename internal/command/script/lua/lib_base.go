@@ -1,241 +1,245 @@
 package lua
 
 import (
+	"fmt"
 	"maps"
-	"slices"
-	"strconv"
-	"strings"
 )
 
-func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
-
-// Globals returns a new map of the standard library's global variables.
-func Globals() map[string]Value {
-	g := map[string]Value{
-		"_VERSION": "Lua 5.1",
-		"string":   stringLibrary, "table": tableLibrary, "math": mathLibrary,
+// Globals returns the global variables: the standard library and the embedder's, which all runs may share. As
+// in Redis, there are no getfenv, setfenv and newproxy.
+func Globals(libraries map[string]Value) *Table {
+	constants := map[string]Value{
+		"_VERSION": Constant("Lua 5.1"), "_G": Bool(true), "coroutine": coroutineLibrary.Value(),
+		"string": stringLibrary.Value(), "table": tableLibrary.Value(), "math": mathLibrary.Value(),
 	}
-	for _, library := range []map[string]func(c Call) []Value{baseLibrary, loadLibrary} {
-		for name, run := range library {
-			g[name] = &Builtin{name, run}
-		}
-	}
+	maps.Copy(constants, libraries)
+	g := Library(baseFunctions, constants).Strict()
+	*g.slot(Constant("_G")) = g.Value()
 	return g
 }
 
-var stringLibrary = Library(stringFunctions(), nil)
+var baseFunctions = map[string]Func{
+	"assert": func(c Call) int {
+		if !c.required(1).IsTrue() {
+			c.Fail("%s", Excerpt(c.strOr(2, "assertion failed!")))
+		}
+		return c.Count
+	},
+	"error": func(c Call) int {
+		if level := c.IntOr(2, 1); level > 0 {
+			c.throwAt(level, c.Arg(1))
+		}
+		c.Throw(c.Arg(1))
+		return 0
+	},
+	"ipairs": func(c Call) int { return c.Return(Value{o: ipairsIterator}, c.table(1).Value(), Int(0)) },
+	"pairs":  func(c Call) int { return c.Return(Value{o: pairsIterator}, c.table(1).Value(), Nil) },
+	"type":   func(c Call) int { return c.Return(typeNames[c.required(1).Type()]) },
+	"rawequal": func(c Call) int {
+		c.chargeComparison(c.Arg(1))
+		return c.Return(Bool(rawEqual(c.required(1), c.required(2))))
+	},
+	"rawset": func(c Call) int {
+		c.Set(c.table(1), c.required(2), c.required(3))
+		return c.Return(c.Arg(1))
+	},
+	"gcinfo": func(c Call) int { return c.Return(Int(c.estimate>>10 + 1)) },
 
-func init() {
-	stringMeta.Set("__index", stringLibrary)
-}
-
-var baseLibrary = map[string]func(c Call) []Value{
-	"assert": func(c Call) []Value {
-		if isTruthy(c.Arg(1)) {
-			return c.Args
-		}
-		if !c.Has(2) {
-			c.Fail("assertion failed!")
-		}
-		c.Fail("%s", c.Str(2))
-		return nil
-	},
-	"error": func(c Call) []Value {
-		v := c.Arg(1)
-		if s, ok := ToString(v); ok {
-			v = c.String(c.where(c.IntOr(2, 1)) + s)
-		}
-		c.Throw(v)
-		return nil
-	},
-	"pcall": func(c Call) []Value {
-		if len(c.Args) == 0 {
-			c.ArgError(1, "value expected")
-		}
-		return c.protectedCall(c.Args[0], c.Args[1:], nil)
-	},
-	"xpcall": func(c Call) []Value { return c.protectedCall(c.Arg(1), nil, c.Arg(2)) },
-	"ipairs": func(c Call) []Value { return []Value{nextElement, c.table(1), 0.0} },
-	"pairs":  func(c Call) []Value { return []Value{nextPair, c.table(1), nil} },
-	"next":   next,
-	"type": func(c Call) []Value {
-		if len(c.Args) == 0 {
-			c.ArgError(1, "value expected")
-		}
-		return c.One(TypeName(c.Arg(1)))
-	},
-	"tostring": func(c Call) []Value {
-		if len(c.Args) == 0 {
-			c.ArgError(1, "value expected")
-		}
-		return c.One(c.toDisplayString(c.Arg(1)))
-	},
-	"tonumber": toNumber,
-	"rawequal": func(c Call) []Value { return c.One(c.Arg(1) == c.Arg(2)) },
-	"rawget":   func(c Call) []Value { return c.One(c.table(1).Get(c.Arg(2))) },
-	"rawset": func(c Call) []Value {
-		c.SetRaw(c.table(1), c.Arg(2), c.Arg(3))
-		return c.One(c.Arg(1))
-	},
-	"getmetatable": func(c Call) []Value {
-		m := metaOf(c.Arg(1))
-		if m == nil {
-			return c.One(nil)
-		}
-		if hidden := m.Get("__metatable"); hidden != nil {
-			return c.One(hidden)
-		}
-		return c.One(m)
-	},
-	"setmetatable":   setMetatable,
-	"select":         selectArgs,
-	"unpack":         unpack,
-	"collectgarbage": func(c Call) []Value { return c.One(0.0) },
+	"pcall": protectedCall, "xpcall": callWithHandler, "next": nextPair, "tostring": toString, "tonumber": toNumber,
+	"getmetatable": getMetatable, "setmetatable": setMetatable, "select": selectArgs, "unpack": unpack,
+	"rawget": rawGet, "collectgarbage": collectGarbage, "load": loadPieces, "loadstring": loadString,
 }
 
 var (
-	nextPair    = &Builtin{"next", next}
-	nextElement = &Builtin{"ipairs", func(c Call) []Value {
-		i := c.Int(2) + 1
-		v := c.table(1).Index(i)
-		if v == nil {
-			return nil
-		}
-		return []Value{Number(float64(i)), v}
-	}}
+	pairsIterator  = &builtin{object: sharedObject("pairs"), run: nextPair}
+	ipairsIterator = &builtin{object: sharedObject("ipairs"), run: nextElement}
 )
 
-func next(c Call) []Value {
-	k, v, steps, ok := c.table(1).Next(c.Arg(2))
-	if !ok {
-		c.Fail("invalid key to 'next'")
+func nextPair(c Call) int {
+	if k, v := c.next(c.table(1), c.Arg(2)); !k.IsNil() {
+		return c.Return(k, v)
 	}
-	c.ChargeSteps(steps / 8)
-	if k == nil {
-		return c.One(nil)
-	}
-	return []Value{k, v}
+	return c.Return(Nil)
 }
 
-// protectedCall implements pcall and xpcall. If handler is not nil, it is called with the error.
-func (c Call) protectedCall(fn Value, args []Value, handler Value) []Value {
-	results, err := c.try(fn, args)
+func nextElement(c Call) int {
+	i := c.Int(2) + 1
+	if v := c.table(1).Index(i); !v.IsNil() {
+		return c.Return(Int(i), v)
+	}
+	return 0
+}
+
+func rawGet(c Call) int {
+	t, key := c.table(1), c.required(2)
+	c.chargeComparison(key)
+	v := t.get(key)
+	if name, _ := key.Str(); t == c.Globals && v.IsNil() {
+		v = c.argumentTable(name)
+	}
+	return c.Return(v)
+}
+
+// tryFirstArg calls the first argument with the values above it. On success, the results are true and those of
+// the call.
+func (c Call) tryFirstArg() (results int, err *Error) {
+	if err := c.try(func() { c.callSlot(c.base, many) }); err != nil {
+		c.top = c.base
+		return 0, err
+	}
+	c.stack[c.base-1] = Bool(true)
+	return c.top - c.base + 1, nil
+}
+
+func protectedCall(c Call) int {
+	c.required(1)
+	n, err := c.tryFirstArg()
 	if err == nil {
-		c.ChargeBytes(16 * len(results))
-		return append([]Value{true}, results...)
+		return n
 	}
-	if handler != nil {
-		return append([]Value{false}, c.call(handler, []Value{err.Value})...)
+	// Redis raises the errors of commands as tables, and its pcall returns their text.
+	if t := err.Value.Table(); t != nil && isText(t.Field("err")) {
+		return c.Return(Bool(false), t.Field("err"))
 	}
-	// Redis raises some errors as tables that used to be strings, and its pcall converts them back for
-	// compatibility.
-	if t, ok := err.Value.(*Table); ok {
-		if text, ok := t.Get("err").(string); ok {
-			return []Value{false, text}
+	return c.Return(Bool(false), err.Value)
+}
+
+// callWithHandler implements xpcall. The handler also gets its own errors.
+func callWithHandler(c Call) int {
+	handler := c.required(2)
+	c.stack[c.base-1], c.top = handler, c.base+1 // there a census finds it
+	n, err := c.tryFirstArg()
+	if err == nil {
+		return n
+	}
+	for i := 0; i < maxNesting && handler.Type() == TypeFunction; i++ {
+		v := err.Value
+		if err = c.try(func() { v = c.call(handler, v) }); err == nil {
+			return c.Return(Bool(false), v)
 		}
 	}
-	return []Value{false, err.Value}
+	return c.Return(Bool(false), c.String("error in error handling"))
 }
 
-// toDisplayString implements tostring. All tables have the same text, because results must not depend on
-// memory addresses.
-func (vm *VM) toDisplayString(v Value) string {
-	if m := vm.metamethod(v, "__tostring"); m != nil {
-		s, _ := ToString(at(vm.call(m, []Value{v}), 0))
-		return s
+func toString(c Call) int {
+	v := c.required(1)
+	if m := metamethod(v, "__tostring"); !m.IsNil() {
+		return c.Return(c.call(m, v))
 	}
-	switch v := v.(type) {
-	case string:
-		return v
-	case float64:
-		return vm.String(FormatNumber(v))
-	case bool:
-		return strconv.FormatBool(v)
+	if isText(v) {
+		c.Str(1)
+		return c.Return(c.Arg(1))
+	}
+	c.Work(2)
+	return c.Return(c.String(v.String()))
+}
+
+// String returns the result of tostring, without metamethods.
+func (v Value) String() string {
+	switch o := v.o.(type) {
 	case nil:
 		return "nil"
-	case *Userdata:
-		return v.Text
+	case bool:
+		return fmt.Sprint(o)
+	case nullTag:
+		return "userdata: (nil)"
+	case container:
+		return fmt.Sprintf("%s: 0x7f%09x0", v.Type(), o.header().id)
 	}
-	return TypeName(v) + ": 0x0"
+	s, _ := v.ToString()
+	return s
 }
 
-func toNumber(c Call) []Value {
-	base := c.IntOr(2, 10)
-	if base == 10 {
-		if len(c.Args) == 0 {
-			c.ArgError(1, "value expected")
-		}
-		if n, ok := ToNumber(c.Arg(1)); ok {
-			return c.One(n)
-		}
-		return c.One(nil)
-	}
-	if base < 2 || base > 36 {
+func toNumber(c Call) int {
+	n, ok := 0.0, false
+	if base := c.IntOr(2, 10); base == 10 {
+		n, ok = c.ToNumber(c.required(1))
+	} else if s := c.Str(1); base < 2 || base > 36 {
 		c.ArgError(2, "base out of range")
+	} else {
+		c.Work(len(s) / 16)
+		n, ok = parseInBase(s, base)
 	}
-	s := strings.ToLower(strings.Trim(c.Str(1), " \t\n\v\f\r"))
-	if base == 16 {
-		s = strings.TrimPrefix(s, "0x")
+	if !ok {
+		return c.Return(Nil)
 	}
-	n, err := strconv.ParseUint(strings.TrimPrefix(s, "-"), base, 64)
-	switch {
-	case err != nil:
-		return c.One(nil)
-	case s[0] == '-':
-		return c.One(-float64(n))
-	}
-	return c.One(float64(n))
+	return c.Return(Number(n))
 }
 
-func setMetatable(c Call) []Value {
-	t := c.table(1)
-	m, ok := c.Arg(2).(*Table)
-	switch {
-	case !ok && (c.Arg(2) != nil || len(c.Args) < 2):
+func getMetatable(c Call) int {
+	m := metaOf(c.required(1))
+	if m == nil {
+		return c.Return(Nil)
+	}
+	if shown := m.Field("__metatable"); !shown.IsNil() {
+		return c.Return(shown)
+	}
+	return c.Return(m.Value())
+}
+
+func setMetatable(c Call) int {
+	t, m := c.table(1), c.Arg(2).Table()
+	if m == nil && (c.Has(2) || c.Count < 2) {
 		c.ArgError(2, "nil or table expected")
-	case t.ReadOnly:
-		c.Fail(errReadOnly)
-	case t.meta != nil && t.meta.Get("__metatable") != nil:
+	}
+	if !metamethod(t.Value(), "__metatable").IsNil() {
 		c.Fail("cannot change a protected metatable")
 	}
+	c.checkWritable(t)
 	t.meta = m
-	return c.One(t)
+	return c.Return(t.Value())
 }
 
-func selectArgs(c Call) []Value {
-	if c.Arg(1) == "#" {
-		return c.One(float64(len(c.Args) - 1))
+func selectArgs(c Call) int {
+	if s, _ := c.Arg(1).Str(); byteAt(s, 0) == '#' {
+		return c.Return(Int(c.Count - 1))
 	}
 	n := c.Int(1)
 	if n < 0 {
-		n += len(c.Args)
+		n += c.Count
 	}
-	switch {
-	case n < 1:
+	if n < 1 {
 		c.ArgError(1, "index out of range")
-	case n >= len(c.Args):
-		return nil
 	}
-	return c.Args[n:]
+	return max(0, c.Count-n)
 }
 
-// maxResults limits the number of values that unpack returns, as in the reference implementation.
+// maxResults limits the number of values that unpack returns, as in Redis.
 const maxResults = 8000
 
-func unpack(c Call) []Value {
+func unpack(c Call) int {
 	t, from := c.table(1), c.IntOr(2, 1)
-	to := c.IntOr(3, t.Len())
+	to := c.IntOr(3, c.length(t))
 	if from > to {
-		return nil
+		return 0
 	}
-	if n := uint(to) - uint(from); n >= maxResults {
+	if uint(to)-uint(from) >= maxResults {
 		c.Fail("too many results to unpack")
 	}
-	c.ChargeBytes(16 * (to - from + 1))
-	list := make([]Value, 0, to-from+1)
-	for i := from; i <= to; i++ {
-		list = append(list, t.Index(i))
+	n := to - from + 1
+	c.ChargeSteps(n / 8)
+	c.reserve(c.top + n)
+	for i := range n {
+		c.Push(t.Index(from + i))
 	}
-	c.ChargeSteps(len(list) / 8)
-	return list
+	return n
+}
+
+// collectGarbage can only refresh the count, because Go's collector frees the memory.
+func collectGarbage(c Call) int {
+	const defaultPercent = 200
+	switch option := c.strOr(1, "collect"); option {
+	case "collect":
+		c.estimate, _ = c.takeCensus()
+	case "count":
+		return c.Return(Number(float64(c.estimate)/1024 + 1))
+	case "step":
+		return c.Return(Bool(true))
+	case "setpause", "setstepmul":
+		return c.Return(Int(defaultPercent))
+	case "stop", "restart":
+	default:
+		c.ArgError(1, "invalid option '%s'", Excerpt(option))
+	}
+	return c.Return(Int(0))
 }

@@ -1,55 +1,47 @@
 package lua
 
-import "strings"
-
 // bytecodeSignature is the header of a precompiled Lua chunk. As in Redis, bytecode cannot be loaded, so
 // string.dump returns only this header.
 const bytecodeSignature = "\x1bLuaQ"
 
-// Memory charged for compilation: per chunk, and per byte of source.
-const (
-	chunkBytes  = 8 << 10
-	sourceBytes = 200
-)
-
-var loadLibrary = map[string]func(c Call) []Value{
-	"loadstring": func(c Call) []Value {
-		source := c.Str(1)
-		return c.load(source, source)
-	},
-	"load": func(c Call) []Value {
-		if TypeName(c.Arg(1)) != "function" {
-			c.argTypeError(1, "function")
-		}
-		var source strings.Builder
-		for {
-			piece, err := c.try(c.Arg(1), nil)
-			if err != nil {
-				return []Value{nil, err.Value}
-			}
-			s, ok := ToString(at(piece, 0))
-			if !ok && at(piece, 0) != nil {
-				return []Value{nil, "reader function must return a string"}
-			}
-			if s == "" {
-				return c.load(source.String(), "=(load)")
-			}
-			c.ChargeBytes(len(s))
-			source.WriteString(s)
-		}
-	},
+func dumpFunction(c Call) int {
+	if _, ok := c.function(1).o.(*function); !ok {
+		c.Fail("unable to dump given function")
+	}
+	return c.Return(c.String(bytecodeSignature))
 }
 
-// load compiles a chunk for load and loadstring. The optional second argument overrides its name. It
-// returns a function, or nil and the error message.
-func (c Call) load(source, name string) []Value {
-	if c.Has(2) {
-		name = c.Str(2)
-	}
-	c.ChargeBytes(chunkBytes + sourceBytes*len(source))
-	p, err := Compile(source, name, c.globals)
+func loadString(c Call) int {
+	source := c.Str(1)
+	return c.load(c.strOr(2, source), func() string { return source })
+}
+
+// loadPieces implements load, whose first argument returns the source piece by piece.
+func loadPieces(c Call) int {
+	chunk, reader := c.strOr(2, "=(load)"), c.function(1)
+	return c.load(chunk, func() string {
+		for b := c.NewBuffer(); ; {
+			piece := c.call(reader)
+			s, ok := piece.ToString()
+			if !ok && !piece.IsNil() {
+				c.Fail("reader function must return a string")
+			}
+			if b.Add(s); s == "" {
+				return b.Finish().String()
+			}
+		}
+	})
+}
+
+// load compiles a chunk. Its results are a function, or nil and the error.
+func (c Call) load(chunk string, read func() string) int {
+	err := c.try(func() {
+		source := read()
+		c.ChargeSteps(throwSteps + len(source)/8)
+		c.Push(c.newClosure(c.compile(c.parse(source, chunk), source, chunk).main, nil))
+	})
 	if err != nil {
-		return []Value{nil, c.String(err.Error())}
+		return c.Return(Nil, err.Value)
 	}
-	return c.One(&function{code: p.main})
+	return 1
 }

@@ -1,90 +1,86 @@
 package lua
 
-import (
-	"strings"
-)
+import "strings"
 
-// stringFunctions returns the builtins of the "string" library.
-func stringFunctions() map[string]func(c Call) []Value {
-	return map[string]func(c Call) []Value{
-		"len":   func(c Call) []Value { return c.One(float64(len(c.Str(1)))) },
-		"lower": func(c Call) []Value { return c.One(c.String(shiftBytes(c.Str(1), 'A', 'Z', 'a'-'A'))) },
-		"upper": func(c Call) []Value { return c.One(c.String(shiftBytes(c.Str(1), 'a', 'z', 'A'-'a'))) },
-		"reverse": func(c Call) []Value {
-			b := []byte(c.String(c.Str(1)))
-			for i, j := 0, len(b)-1; i < j; i, j = i+1, j-1 {
-				b[i], b[j] = b[j], b[i]
-			}
-			return c.One(string(b))
-		},
-		"dump": func(c Call) []Value {
-			if _, ok := c.Arg(1).(*function); !ok {
-				c.Fail("unable to dump given function")
-			}
-			return c.One(bytecodeSignature)
-		},
-		"rep": func(c Call) []Value {
-			s, n := c.Str(1), max(0, c.Int(2))
-			if len(s) > 0 && n > (1<<40)/len(s) {
-				c.ChargeBytes(1 << 40)
-			}
-			c.ChargeBytes(len(s) * n)
-			if s == "" {
-				return c.One("")
-			}
-			return c.One(strings.Repeat(s, n))
-		},
-		"sub": func(c Call) []Value {
-			s := c.Str(1)
-			from, to := sliceBounds(len(s), c.Int(2), c.IntOr(3, -1))
-			return c.One(s[from:to])
-		},
-		"byte": func(c Call) []Value {
-			s, i := c.Str(1), c.IntOr(2, 1)
-			from, to := sliceBounds(len(s), i, c.IntOr(3, i))
-			if to-from >= maxResults {
-				c.Fail("string slice too long")
-			}
-			var list []Value
-			for ; from < to; from++ {
-				list = append(list, float64(s[from]))
-			}
-			return list
-		},
-		"char": func(c Call) []Value {
-			b := make([]byte, len(c.Args))
-			for i := range c.Args {
-				n := c.Int(i + 1)
-				if n < 0 || n > 255 {
-					c.ArgError(i+1, "invalid value")
-				}
-				b[i] = byte(n)
-			}
-			return c.One(c.String(string(b)))
-		},
-		"format": format,
-		"find":   func(c Call) []Value { return find(c, true) },
-		"match":  func(c Call) []Value { return find(c, false) },
-		"gmatch": gmatch, "gfind": gmatch,
-		"gsub": gsub,
+var stringLibrary = Library(map[string]Func{
+	"len":   func(c Call) int { return c.Return(Int(len(c.Str(1)))) },
+	"lower": mapBytes(func(s string, i int) byte { return s[i] | 0x20*byte(boolToInt(isLetter(s[i]))) }),
+	"upper": mapBytes(func(s string, i int) byte { return s[i] &^ (0x20 * byte(boolToInt(isLetter(s[i])))) }),
+	"sub": func(c Call) int {
+		from, to := sliceBounds(len(c.Str(1)), c.Int(2), c.IntOr(3, -1))
+		return c.Return(c.Substring(c.Arg(1), from, to))
+	},
+	"reverse": mapBytes(func(s string, i int) byte { return s[len(s)-1-i] }),
+	"find":    func(c Call) int { return find(c, true) },
+	"match":   func(c Call) int { return find(c, false) },
+
+	"rep": repeatString, "byte": stringToBytes, "char": bytesToString, "dump": dumpFunction, "format": format,
+	"gmatch": gmatch, "gfind": gmatch, "gsub": gsub,
+}, nil)
+
+func init() {
+	stringMeta = Library(nil, map[string]Value{"__index": stringLibrary.Value()})
+	*stringLibrary.slot(Constant("gfind")) = stringLibrary.Field("gmatch")
+}
+
+// mapBytes returns a builtin whose result is as long as its argument s, and has at(s, i) as byte i.
+func mapBytes(at func(s string, i int) byte) Func {
+	return func(c Call) int {
+		s := c.Str(1)
+		c.chargeString(len(s))
+		var b strings.Builder
+		b.Grow(len(s))
+		for i := range len(s) {
+			c.workEvery(i + 1)
+			b.WriteByte(at(s, i))
+		}
+		return c.Return(stringValue(b.String()))
 	}
 }
 
-// shiftBytes adds add to every byte of s in the range [from, to].
-func shiftBytes(s string, from, to byte, add int) string {
-	b := []byte(s)
-	for i, c := range b {
-		if c >= from && c <= to {
-			b[i] = byte(int(c) + add)
-		}
+func repeatString(c Call) int {
+	s, n := c.Str(1), c.Int(2)
+	if s == "" || n <= 0 {
+		return c.Return(emptyString)
 	}
-	return string(b)
+	length := len(s) * min(n, maxAllocation/len(s)+1)
+	c.chargeString(length)
+	var b strings.Builder
+	for b.Grow(length); b.Len() < length; s = b.String() {
+		c.writeText(&b, s[:min(len(s), length-b.Len())])
+	}
+	return c.Return(stringValue(s))
+}
+
+func stringToBytes(c Call) int {
+	s, i := c.Str(1), c.IntOr(2, 1)
+	from, to := sliceBounds(len(s), i, c.IntOr(3, i))
+	if to-from >= maxResults {
+		c.Fail("stack overflow (string slice too long)")
+	}
+	c.Work((to - from) / 16)
+	for i := from; i < to; i++ {
+		c.Push(Int(int(s[i])))
+	}
+	return to - from
+}
+
+func bytesToString(c Call) int {
+	b := c.NewBuffer()
+	for i := 1; i <= c.Count; i++ {
+		n := uint32(c.Int(i))
+		if n > 255 {
+			c.ArgError(i, "invalid value")
+		}
+		b.AddByte(byte(n))
+	}
+	return c.Return(b.Finish())
 }
 
 // sliceBounds converts Lua positions, which are 1-based, inclusive and possibly negative, to slice bounds.
 func sliceBounds(length, i, j int) (from, to int) {
 	if i < 0 {
-		i = max(i+length+1, 1)
+		i += length + 1
 	}
 	if j < 0 {
 		j += length + 1
@@ -96,142 +92,140 @@ func sliceBounds(length, i, j int) (from, to int) {
 	return i - 1, j
 }
 
-// searchStart returns the 0-based start offset given by argument i.
-func searchStart(c Call, i, length int) int {
-	from := c.IntOr(i, 1)
-	if from < 0 {
-		from += length + 1
-	}
-	return min(max(from-1, 0), length)
+// newMatcher returns a matcher for the first two arguments: a subject and a pattern.
+func (c Call) newMatcher() matcher {
+	return matcher{vm: c.VM, s: c.Str(1), p: c.Str(2), subject: c.Arg(1)}
 }
 
-// patternSpecials are the metacharacters of Lua patterns.
-const patternSpecials = "^$*+?.([%-"
-
-func find(c Call, positions bool) []Value {
-	s, pattern := c.Str(1), c.Str(2)
-	from := searchStart(c, 3, len(s))
-	if positions && (isTruthy(c.Arg(4)) || !strings.ContainsAny(pattern, patternSpecials)) {
-		c.ChargeSteps((len(s) - from) / 64)
-		at := strings.Index(s[from:], pattern)
-		if at < 0 {
-			return c.One(nil)
+// isPlain reports whether string.find takes a pattern literally.
+func (vm *VM) isPlain(pattern string) bool {
+	for piece := range vm.Pieces(pattern, 64) {
+		if strings.ContainsAny(piece, "^$*+?.([%-") {
+			return false
 		}
-		return []Value{float64(from + at + 1), float64(from + at + len(pattern))}
 	}
-	m := matcher{vm: c.VM, s: s, p: pattern}
-	anchored := strings.HasPrefix(pattern, "^")
-	for ; from <= len(s); from++ {
-		if end := m.match(from, boolToInt(anchored)); end >= 0 {
-			if positions {
-				return append([]Value{float64(from + 1), float64(end)}, m.results(from, end, false)...)
-			}
-			return m.results(from, end, true)
+	return true
+}
+
+// IndexFrom returns the offset of the first occurrence of part in s at or after from, or -1.
+func (vm *VM) IndexFrom(s, part string, from int) int {
+	for step := max(PieceBytes, len(part)); from+len(part) <= len(s); from += step {
+		window := s[from:min(len(s), from+step+len(part))]
+		if at := strings.Index(window, part); at >= 0 {
+			vm.Work((at + len(part)) / 32)
+			return from + at
 		}
-		if anchored {
+		vm.Work(len(window) / 32)
+	}
+	return -1
+}
+
+func find(c Call, positions bool) int {
+	m, from := c.newMatcher(), c.IntOr(3, 1)
+	if from < 0 {
+		from += len(m.s) + 1
+	}
+	from = min(max(from, 1)-1, len(m.s))
+	if positions && (c.Arg(4).IsTrue() || c.isPlain(m.p)) {
+		if at := c.IndexFrom(m.s, m.p, from); at >= 0 {
+			return c.Return(Int(at+1), Int(at+len(m.p)))
+		}
+		return c.Return(Nil)
+	}
+	for anchored := byteAt(m.p, 0) == '^'; from <= len(m.s); from++ {
+		if end := m.match(from, boolToInt(anchored)); end >= 0 && positions {
+			return c.Return(Int(from+1), Int(end)) + m.pushCaptures(from, end, false)
+		} else if end >= 0 {
+			return m.pushCaptures(from, end, true)
+		} else if anchored {
 			break
 		}
 	}
-	return c.One(nil)
+	return c.Return(Nil)
 }
 
-func gmatch(c Call) []Value {
-	s, pattern, from := c.Str(1), c.Str(2), 0
-	return c.One(&Builtin{"gmatch_aux", func(c Call) []Value {
-		m := matcher{vm: c.VM, s: s, p: pattern}
+func gmatch(c Call) int {
+	s, pattern, subject, from := c.Str(1), c.Str(2), c.Arg(1), 0
+	return c.Return(c.NewFunction(func(c Call) int {
+		m := matcher{vm: c.VM, s: s, p: pattern, subject: subject}
 		for ; from <= len(s); from++ {
-			if end := m.match(from, 0); end >= 0 {
-				begin := from
-				from = end + boolToInt(end == begin)
-				return m.results(begin, end, true)
+			if begin, end := from, m.match(from, 0); end >= 0 {
+				from = max(end, begin+1)
+				return m.pushCaptures(begin, end, true)
 			}
 		}
-		return c.One(nil)
-	}})
+		return 0
+	}, subject, c.Arg(2)))
 }
 
-func gsub(c Call) []Value {
-	s, pattern, by := c.Str(1), c.Str(2), c.Arg(3)
-	switch by.(type) {
-	case string, float64, *Table, *function, *Builtin:
-	default:
+func gsub(c Call) int {
+	m, by := c.newMatcher(), c.Arg(3)
+	limit, anchored := c.IntOr(4, len(m.s)+1), byteAt(m.p, 0) == '^'
+	template, isTemplate := by.ToString()
+	if !isTemplate && by.Type() != TypeTable && by.Type() != TypeFunction {
 		c.ArgError(3, "string/function/table expected")
 	}
-	limit := c.IntOr(4, len(s)+1)
-	m := matcher{vm: c.VM, s: s, p: pattern}
-	anchored := strings.HasPrefix(pattern, "^")
-	var b strings.Builder
-	c.ChargeBytes(len(s))
-	from, done := 0, 0
-	for done < limit {
+	b := c.NewBuffer()
+	copied, done := 0, 0
+	for from := 0; done < limit && from <= len(m.s) && (from == 0 || !anchored); {
 		end := m.match(from, boolToInt(anchored))
 		if end >= 0 {
-			done++
-			r := m.replacement(by, from, end)
-			c.ChargeBytes(len(r))
-			b.WriteString(r)
+			c.Work(1)
+			if b.Add(m.s[copied:from]); isTemplate {
+				m.expand(&b, template, from, end)
+			} else {
+				b.Add(m.lookUp(by, from, end))
+			}
+			copied, done = end, done+1
 		}
-		if end > from {
-			from = end
-		} else if from < len(s) {
-			b.WriteByte(s[from])
-			from++
-		} else {
-			break
-		}
-		if anchored {
-			break
-		}
+		from = max(end, from+1)
 	}
-	b.WriteString(s[min(from, len(s)):])
-	return []Value{b.String(), float64(done)}
+	b.Add(m.s[copied:])
+	return c.Return(b.Finish(), Int(done))
 }
 
-// replacement returns the text that gsub substitutes for a match.
-func (m *matcher) replacement(by Value, from, end int) string {
-	var v Value
-	switch by := by.(type) {
-	case *Table:
-		v = m.vm.index(by, m.results(from, end, true)[0], "")
-	case *function, *Builtin:
-		v = at(m.vm.call(by, m.results(from, end, true)), 0)
-	default:
-		s, _ := ToString(by)
-		return m.expand(s, from, end)
+// lookUp returns the text that a table or a function substitutes for a match.
+func (m *matcher) lookUp(by Value, from, end int) string {
+	vm := m.vm
+	slot, scratch := vm.top, vm.frame.scratch
+	if by.Type() == TypeTable {
+		vm.Push(vm.index(by, m.capture(0, from, end)))
+	} else {
+		vm.Push(by)
+		m.pushCaptures(from, end, true)
+		vm.callSlot(slot, 1)
 	}
-	if !isTruthy(v) {
+	v := vm.stack[slot]
+	vm.top, vm.frame.scratch = slot, scratch // the captures are garbage, unless the script has kept them
+	if !v.IsTrue() {
 		return m.s[from:end]
 	}
-	s, ok := ToString(v)
+	s, ok := v.ToString()
 	if !ok {
-		m.vm.Fail("invalid replacement value (a %s)", TypeName(v))
+		vm.Fail("invalid replacement value (a %s)", v.Type())
 	}
 	return s
 }
 
-// expand substitutes %0 to %9 in a replacement string.
-func (m *matcher) expand(text string, from, end int) string {
-	if !strings.Contains(text, "%") {
-		return text
-	}
-	var b strings.Builder
-	for i := 0; i < len(text); i++ {
-		if text[i] != '%' || i+1 == len(text) {
-			b.WriteByte(text[i])
-			continue
+// expand appends a replacement string, in which it substitutes %0 to %9.
+func (m *matcher) expand(b *Buffer, template string, from, end int) {
+	for {
+		at := m.vm.IndexFrom(template, "%", 0)
+		if at < 0 {
+			b.Add(template)
+			return
 		}
-		i++
-		switch d := text[i]; {
-		case d == '0':
-			m.vm.ChargeBytes(end - from)
-			b.WriteString(m.s[from:end])
-		case d >= '1' && d <= '9':
-			s, _ := ToString(m.capture(int(d-'1'), from, end))
-			m.vm.ChargeBytes(len(s))
-			b.WriteString(s)
-		default:
-			b.WriteByte(d)
+		m.vm.Work(1)
+		b.Add(template[:at])
+		if d := byteAt(template, at+1); !isDigit(d) {
+			b.AddByte(d)
+		} else if d == '0' {
+			b.Add(m.s[from:end])
+		} else if c := m.span(int(d-'1'), from, end); c.length == capturePosition {
+			b.AddNumber(float64(c.from+1), Precision)
+		} else {
+			b.Add(m.s[c.from : c.from+c.length])
 		}
+		template = template[min(len(template), at+2):]
 	}
-	return b.String()
 }

@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// longRuns are programs that consume time in different ways. All must reach a limit in about the same time,
-// because a running script blocks all other clients.
+// longRuns are programs that consume time in different ways.
 var longRuns = map[string]string{
 	"empty loop":         `while true do end`,
 	"sum":                `local s = 0 for i = 1, 1e9 do s = s + i % 7 end`,
@@ -40,14 +39,19 @@ var longRuns = map[string]string{
 	"concatenated table": `local t = {} for i = 1, 1e4 do t[i] = 'abc' end while true do table.concat(t) end`,
 }
 
-func execute(t testing.TB, source string, limits Limits) (results []Value, err *Error, limit string) {
+var testGlobals = Globals(nil)
+
+func execute(t testing.TB, source string, limits Limits) (result Value, err *Error, limit Limit) {
 	t.Helper()
-	p, compileErr := Compile(source, "=test", Globals())
+	p, compileErr := Compile(source, "=test", nil)
 	if compileErr != nil {
 		t.Fatal(compileErr)
 	}
-	limit = CatchLimit(func() { results, err = NewVM(limits, 1).Run(p) })
-	return results, err, limit
+	vm := NewVM(nil, 1)
+	vm.Globals = testGlobals
+	vm.SetLimits(limits)
+	limit = vm.CatchLimit(func() { result, err = vm.Run(p) })
+	return result, err, limit
 }
 
 func TestLimits(t *testing.T) {
@@ -78,24 +82,33 @@ func TestNesting(t *testing.T) {
 		"return " + strings.Repeat("(", 100_000) + "1" + strings.Repeat(")", 100_000),
 		"return " + strings.Repeat("-", 1) + strings.Repeat("not ", 100_000) + "1",
 		"return " + strings.Repeat("{", 100_000) + strings.Repeat("}", 100_000),
-		"return 1" + strings.Repeat("..1", 100_000),
+		"return 1" + strings.Repeat(" .. 1", 100_000),
+		"return 1" + strings.Repeat("+1", 10_000),
+		"f" + strings.Repeat("()", 10_000),
 		strings.Repeat("do ", 100_000) + strings.Repeat("end ", 100_000),
 	} {
-		if p, err := Compile(source, "test", Globals()); err == nil {
-			CatchLimit(func() { NewVM(Limits{1_000_000, 64 << 20}, 1).Run(p) })
+		if _, err := Compile(source, "=test", nil); err == nil || err.Error() != "test:1: "+errSyntaxDepth {
+			t.Errorf("%.20s: %v", source, err)
 		}
 	}
 }
 
-// BenchmarkLimit measures how long programs take to reach the default limits. To run:
+// BenchmarkOperation measures the time of an operation, which should be at most about 100 ns. To run:
 //
-//	go test -bench Limit ./internal/command/script/lua
-func BenchmarkLimit(b *testing.B) {
+//	go test -run - -bench Operation ./internal/command/script/lua
+func BenchmarkOperation(b *testing.B) {
 	for name, source := range longRuns {
 		b.Run(strings.ReplaceAll(name, " ", "-"), func(b *testing.B) {
+			p, _ := Compile(source, "=test", nil)
+			steps := int64(1)
 			for b.Loop() {
-				execute(b, source, Limits{500_000, 32 << 20})
+				vm := NewVM(nil, 1)
+				vm.Globals = testGlobals
+				vm.SetLimits(Limits{Steps: 500_000})
+				vm.CatchLimit(func() { _, _ = vm.Run(p) })
+				steps += vm.Steps()
 			}
+			b.ReportMetric(float64(b.Elapsed())/float64(steps), "ns/operation")
 		})
 	}
 }

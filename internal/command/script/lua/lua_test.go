@@ -5,7 +5,7 @@ import "testing"
 // TestLanguage covers language features that the comparison with a real Redis (internal/test/difftest) is
 // unlikely to reach.
 func TestLanguage(t *testing.T) {
-	for source, want := range map[string]Value{
+	for source, want := range map[string]any{
 		`return 2^53`:                            9007199254740992.0,
 		`return 'a' .. 2^53 .. 0.1 .. 1e14 .. 5`: "a9.007199254741e+150.11e+145",
 		`return -7 % 3`:                          2.0,
@@ -23,10 +23,10 @@ func TestLanguage(t *testing.T) {
 		`return select('#', ('k=v'):match('(%w)=(%w)'))`:                                                                                                        2.0,
 		`local t = {3, 1, 2} table.sort(t, function(a, b) return a > b end) return table.concat(t)`:                                                             "321",
 		`local i = 0 return load(function() i = i + 1 return ({'return ', '...'})[i] end)(7)`:                                                                   7.0,
-		`return select(2, load(function() return {} end))`:                                                                                                      "reader function must return a string",
+		`return select(2, load(function() return {} end))`:                                                                                                      "test:1: reader function must return a string",
 		`return select(2, load(function() error('x', 0) end))`:                                                                                                  "x",
-		`return select(2, loadstring('\nx = =', '=mine'))`:                                                                                                      "mine:2: syntax error near '='",
-		`return select(2, loadstring('return (\nnext'))`:                                                                                                        `[string "return (..."]:2: syntax error near '<eof>'`,
+		`return select(2, loadstring('\nx = =', '=mine'))`:                                                                                                      "mine:2: unexpected symbol near '='",
+		`return select(2, loadstring('return (\nnext'))`:                                                                                                        `[string "return (..."]:2: ')' expected (to close '(' at line 1) near '<eof>'`,
 		`return select(2, pcall(loadstring('x()')))`:                                                                                                            `[string "x()"]:1: Script attempted to access nonexistent global variable 'x'`,
 		`return loadstring(string.dump(function() end))`:                                                                                                        nil,
 		`local f = 1 local f = function() return f end return f()`:                                                                                              1.0,
@@ -34,38 +34,47 @@ func TestLanguage(t *testing.T) {
 		`local t = {1, 2, 3} table.insert(t, 2, nil) return t[2] == nil and t[3] .. t[4] .. #t`:                                                                 "234",
 		`local m = {__lt = function(a, b) return #a < #b end} local a, b = setmetatable({}, m), setmetatable({1}, m) return a <= b and a <= a and not (a >= b)`: true,
 		`local n = 0/0 return n == n or n <= n or n >= n or not (n ~= n) or 1 == '1'`:                                                                           false,
-		`local a = '2' local b = a + 1 local function f() b = b * 2 end return b + (f() or b) - -a`:                                                             11.0,
+		`local a = '2' local b = a + 1 local function f() b = b * 2 end return b + (f() or b) - -a`:                                                             14.0,
 		`local t = {1, 2} local i = 0.5 t[i + 1] = 'x' t[i * 2] = 'y' return t[1] .. t[1.5] .. t[2]`:                                                            "yx2",
 		`local function f(a, b) local c = b return c end f(1, 2) return f(1)`:                                                                                   nil,
 		`local t, s = {}, '' for i = 1, 12 do t['k' .. i] = i end t.k2 = nil for _, v in pairs(t) do s = s .. v end return s .. t.k1`:                           "134567891011121",
-		`return tostring({}) == tostring({})`:                                                                                                                   true,
+		`return tostring({}) ~= tostring({})`:                                                                                                                   true,
 	} {
-		results, err, limit := execute(t, source, Limits{100_000, 1 << 20})
+		got, err, limit := execute(t, source, Limits{100_000, 1 << 20})
 		if err != nil || limit != "" {
 			t.Errorf("%s: error %v, limit %q", source, err, limit)
-		} else if got := at(results, 0); got != want {
+		} else if !rawEqual(got, valueOf(want)) {
 			t.Errorf("%s: %v, want %v", source, got, want)
 		}
 	}
 }
 
+func valueOf(v any) Value {
+	switch v := v.(type) {
+	case float64:
+		return Number(v)
+	case string:
+		return Constant(v)
+	}
+	return Value{o: v}
+}
+
 // A script may be restarted, so it must give the same result on every run.
 func TestDeterministic(t *testing.T) {
-	const source = `math.randomseed(5) local s = '' for i = 1, 5 do s = s .. math.random(100) .. ' ' end return s .. math.random()`
+	const source = `local s = tostring({}) for i = 1, 5 do s = s .. math.random(100) .. ' ' end return s .. math.random()`
 	first, _, _ := execute(t, source, Limits{1000, 10_000})
-	want := first[0]
-	if second, _, _ := execute(t, source, Limits{1000, 10_000}); second[0] != want {
-		t.Errorf("%v, and then %v", want, second[0])
+	if second, _, _ := execute(t, source, Limits{1000, 10_000}); !rawEqual(first, second) {
+		t.Errorf("%v, and then %v", first, second)
 	}
 }
 
 // All programs share the libraries, so none may modify them.
 func TestSharedLibrariesAreReadOnly(t *testing.T) {
 	for _, source := range []string{
-		`string.len = 1`, `table.insert(string, 1)`, `table.insert(table, 1, 1)`, `rawset(math, 'pi', 3)`, `setmetatable(string, {})`, `table.sort(string)`,
-		`table.remove(string)`, `getmetatable('').__index = {}`, `getmetatable('').__add = 1`, `x = 1`, `loadstring('x = 1')()`, `function x() end`, `string.x.y = 1`,
+		`string.len = 1`, `table.insert(string, 1)`, `table.insert(table, 1, 1)`, `rawset(math, 'pi', 3)`, `setmetatable(string, {})`,
+		`_G.x = 1`, `getmetatable(_G).__index = nil`, `getmetatable('').__index = {}`, `getmetatable('').__add = 1`, `x = 1`, `loadstring('x = 1')()`, `function x() end`, `string.x.y = 1`,
 	} {
-		if _, err, _ := execute(t, source, Limits{1000, 10_000}); err == nil && source != `table.remove(string)` {
+		if _, err, _ := execute(t, source, Limits{1000, 10_000}); err == nil {
 			t.Errorf("%s is allowed", source)
 		}
 	}
@@ -73,7 +82,7 @@ func TestSharedLibrariesAreReadOnly(t *testing.T) {
 
 func TestArithmeticDoesNotAllocate(t *testing.T) {
 	p, _ := Compile(`local s = 0 for i = 1, 10000 do if i > 5 then s = s + i % 7 * -i end end`, "=test", nil)
-	if n := testing.AllocsPerRun(1, func() { NewVM(Limits{1 << 20, 1 << 20}, 1).Run(p) }); n > 10 {
+	if n := testing.AllocsPerRun(1, func() { NewVM(nil, 1).Run(p) }); n > 10 {
 		t.Errorf("%v allocations", n)
 	}
 }

@@ -1,219 +1,222 @@
 package lua
 
-import "github.com/yuin/gopher-lua/ast"
+import "strings"
 
-// This file implements indexing and metamethods, and the operators that operand.go does not.
-
-const errReadOnly = "Attempt to modify a readonly table"
+// This file implements the operators in general: with conversions, metamethods and errors.
 
 // maxMetaChain limits the length of an __index or __newindex chain.
 const maxMetaChain = 100
 
-// typeError raises an error for an operand of the wrong type. name describes the operand and may be empty.
-func (vm *VM) typeError(operation, name string, v Value) {
-	if name == "" {
-		vm.Fail("attempt to %s a %s value", operation, TypeName(v))
-	}
-	vm.Fail("attempt to %s %s (a %s value)", operation, name, TypeName(v))
-}
-
 // stringMeta is the metatable of all strings.
-var stringMeta = &Table{ReadOnly: true}
+var stringMeta *Table
 
 func metaOf(v Value) *Table {
-	switch v := v.(type) {
+	switch o := v.o.(type) {
 	case *Table:
-		return v.meta
-	case string:
+		return o.meta
+	case *str:
 		return stringMeta
 	}
 	return nil
 }
 
-func (vm *VM) metamethod(v, event Value) Value {
+func metamethod(v Value, event string) Value {
 	if m := metaOf(v); m != nil {
-		return m.Get(event)
+		return m.Field(event)
 	}
-	return nil
+	return Nil
 }
 
-func (vm *VM) index(o, key Value, name string) Value {
-	for range maxMetaChain {
-		t, isTable := o.(*Table)
-		if isTable {
-			if v := t.Get(key); v != nil || t.meta == nil {
+// eitherMetamethod returns the metamethod of a, or else that of b.
+func eitherMetamethod(a, b Value, event string) Value {
+	if m := metamethod(a, event); !m.IsNil() {
+		return m
+	}
+	return metamethod(b, event)
+}
+
+// commonMetamethod returns the metamethod of a if b has the same one.
+func commonMetamethod(a, b Value, event string) Value {
+	if m := metamethod(a, event); !m.IsNil() && rawEqual(m, metamethod(b, event)) {
+		return m
+	}
+	return Nil
+}
+
+func (vm *VM) index(o, key Value) Value {
+	for i := range maxMetaChain {
+		t := o.Table()
+		if t != nil {
+			vm.chargeComparison(key)
+			if v := t.get(key); !v.IsNil() || t.meta == nil {
 				return v
 			}
 		}
-		m := vm.metamethod(o, "__index")
-		if m == nil {
-			if !isTable {
-				vm.typeError("index", name, o)
-			}
-			return nil
+		m := metamethod(o, "__index")
+		switch {
+		case m.IsNil() && t == nil:
+			vm.failOnType("index", o, max(-i, unnamed))
+		case m.IsNil():
+			return Nil
+		case m.Type() == TypeFunction:
+			return vm.call(m, o, key)
 		}
-		if TypeName(m) == "function" {
-			return at(vm.call(m, []Value{o, key}), 0)
-		}
-		o, name = m, ""
+		vm.Work(1)
+		o = m
 	}
-	vm.Fail("loop in gettable")
-	return nil
+	vm.fail("loop in gettable")
+	return Nil
 }
 
-func (vm *VM) setIndex(o, key, value Value, name string) {
-	for range maxMetaChain {
-		t, isTable := o.(*Table)
-		var m Value
-		if !isTable {
-			if m = vm.metamethod(o, "__newindex"); m == nil {
-				vm.typeError("index", name, o)
-			}
-		} else if t.meta != nil && t.Get(key) == nil {
-			m = t.meta.Get("__newindex")
+func (vm *VM) setIndex(o, key, value Value) {
+	for i := range maxMetaChain {
+		t := o.Table()
+		if t == nil {
+			vm.failOnType("index", o, max(-i, unnamed))
 		}
-		if m == nil {
-			vm.SetRaw(t, key, value)
+		if t.meta == nil || t.meta.Field("__newindex").IsNil() || !t.get(key).IsNil() {
+			vm.Set(t, key, value)
 			return
 		}
-		if TypeName(m) == "function" {
-			vm.call(m, []Value{o, key, value})
+		vm.checkKey(key)
+		vm.chargeComparison(key)
+		m := t.meta.Field("__newindex")
+		if m.Type() == TypeFunction {
+			vm.call(m, o, key, value)
 			return
 		}
-		o, name = m, ""
+		vm.Work(1)
+		o = m
 	}
-	vm.Fail("loop in settable")
+	vm.fail("loop in settable")
 }
 
-// SetRaw sets the value of a key, without metatables.
-func (vm *VM) SetRaw(t *Table, key, value Value) {
-	switch n, ok := key.(float64); {
-	case t.ReadOnly:
-		vm.Fail(errReadOnly)
-	case key == nil:
-		vm.Fail("table index is nil")
-	case ok && n != n:
-		vm.Fail("table index is NaN")
+func (vm *VM) lengthOf(v Value) int {
+	if t := v.Table(); t != nil {
+		return vm.length(t)
 	}
-	before := len(t.array)
-	if grown := t.Set(key, value); grown && len(t.array) > before {
-		vm.ChargeBytes(32)
-	} else if grown {
-		vm.ChargeSteps(5)
-		vm.ChargeBytes(entryBytes)
+	s, ok := v.Str()
+	if !ok {
+		vm.failOnType("get length of", v, 0)
 	}
+	return len(s)
 }
 
-// operation compiles arithmetic, comparison, concatenation and length operators.
-func (c *compiler) operation(n ast.Expr) func(f *frame) Value {
-	if yieldsNumber(n) {
-		x := c.numeric(n)
-		return func(f *frame) Value { return x(f).value() }
+var arithmeticOperators = [...]struct {
+	event string
+	apply func(x, y float64) float64
+}{
+	opAdd:      {"__add", func(x, y float64) float64 { return x + y }},
+	opSubtract: {"__sub", func(x, y float64) float64 { return x - y }},
+	opMultiply: {"__mul", func(x, y float64) float64 { return x * y }},
+	opDivide:   {"__div", func(x, y float64) float64 { return x / y }},
+	opModulo:   {"__mod", modulo},
+	opPower:    {"__pow", power},
+	opNegate:   {"__unm", func(x, _ float64) float64 { return -x }},
+}
+
+func (vm *VM) arithmetic(op opcode, a, b Value) Value {
+	x, leftOK := vm.ToNumber(a)
+	y, rightOK := vm.ToNumber(b)
+	if leftOK && rightOK {
+		vm.Work(powerSteps * boolToInt(op == opPower))
+		return Number(arithmeticOperators[op].apply(x, y))
 	}
-	switch n := n.(type) {
-	case *ast.RelationalOpExpr:
-		return c.relation(n)
-	case *ast.StringConcatOpExpr:
-		a, b, left, right, line := c.expr(n.Lhs), c.expr(n.Rhs), c.describe(n.Lhs), c.describe(n.Rhs), n.Line()
-		return func(f *frame) Value {
-			x, y := a(f), b(f)
-			f.line = line
-			return f.vm.concat(x, y, left, right)
+	m := eitherMetamethod(a, b, arithmeticOperators[op].event)
+	if m.IsNil() {
+		wrong := boolToInt(leftOK)
+		vm.failOnType("perform arithmetic on", [...]Value{a, b}[wrong], wrong)
+	}
+	return vm.call(m, a, b)
+}
+
+// isText reports whether v is a string or a number.
+func isText(v Value) bool {
+	_, ok := v.o.(*str)
+	return ok || v.isNumber()
+}
+
+// concat concatenates n values of the stack, from the right. It clears them, because they may be large.
+func (vm *VM) concat(first, n int) Value {
+	for last := first + n - 1; last > first; {
+		from := last - 1
+		var result Value
+		if a, b := vm.stack[from], vm.stack[last]; isText(a) && isText(b) {
+			for from > first && isText(vm.stack[from-1]) {
+				from--
+			}
+			result = vm.join(vm.stack[from:last+1], "")
+		} else if m := eitherMetamethod(a, b, "__concat"); !m.IsNil() {
+			result = vm.call(m, a, b)
+		} else {
+			wrong := from + boolToInt(isText(a))
+			vm.failOnType("concatenate", vm.stack[wrong], wrong-first)
+		}
+		vm.stack[from], last = result, from
+	}
+	result := vm.stack[first]
+	clear(vm.stack[first : first+n])
+	return result
+}
+
+// join concatenates strings and numbers.
+func (vm *VM) join(values []Value, separator string) Value {
+	var short [128]byte
+	b, length := short[:0], 0
+	for i, v := range values { // measures the result, and builds it if it is short
+		s, ok := v.Str()
+		if vm.Work(1); !ok {
+			var digits [maxNumberBytes]byte
+			s = string(AppendNumber(digits[:0], v.n, Precision))
+		}
+		before := separator[:len(separator)*min(i, 1)]
+		if length += len(before) + len(s); length <= len(short) {
+			b = append(append(b, before...), s...)
 		}
 	}
-	c.fail(n, "syntax error")
-	return nil
-}
-
-func (vm *VM) concat(a, b Value, left, right string) Value {
-	x, ok1 := ToString(a)
-	y, ok2 := ToString(b)
-	if ok1 && ok2 {
-		vm.ChargeBytes(len(x) + len(y) + 16)
-		return x + y
+	if vm.chargeString(length); length <= len(short) {
+		return stringValue(string(b))
 	}
-	m := vm.metamethod(a, "__concat")
-	if m == nil {
-		m = vm.metamethod(b, "__concat")
-	}
-	if m != nil {
-		return at(vm.call(m, []Value{a, b}), 0)
-	}
-	if ok1 {
-		a, left = b, right
-	}
-	vm.typeError("concatenate", left, a)
-	return nil
-}
-
-func (vm *VM) arithmeticMeta(event string, a, b Value, left, right string) Value {
-	m := vm.metamethod(a, event)
-	if m == nil {
-		m = vm.metamethod(b, event)
-	}
-	if m != nil {
-		return at(vm.call(m, []Value{a, b}), 0)
-	}
-	if _, ok := ToNumber(a); ok {
-		a, left = b, right
-	}
-	vm.typeError("perform arithmetic on", left, a)
-	return nil
-}
-
-func (vm *VM) equal(a, b Value) bool {
-	if a == b {
-		return true
-	}
-	s, ok1 := a.(*Table)
-	t, ok2 := b.(*Table)
-	if !ok1 || !ok2 || s.meta == nil || t.meta == nil {
-		return false
-	}
-	m := s.meta.Get("__eq")
-	return m != nil && m == t.meta.Get("__eq") && isTruthy(at(vm.call(m, []Value{a, b}), 0))
-}
-
-func (vm *VM) less(a, b Value) bool {
-	switch x := a.(type) {
-	case float64:
-		if y, ok := b.(float64); ok {
-			return x < y
+	var long strings.Builder
+	long.Grow(length)
+	for i, v := range values {
+		if vm.Work(1); i > 0 {
+			vm.writeText(&long, separator)
 		}
-	case string:
-		if y, ok := b.(string); ok {
-			return x < y
+		s, _ := v.ToString()
+		vm.writeText(&long, s)
+	}
+	return stringValue(long.String())
+}
+
+// compare applies opEqual, opLess or opLessEqual.
+func (vm *VM) compare(op opcode, a, b Value) bool {
+	if x, ok := a.Str(); ok {
+		if y, ok := b.Str(); ok {
+			vm.Work(min(len(x), len(y)) / 512)
+			return op == opEqual && x == y || op == opLess && x < y || op == opLessEqual && x <= y
 		}
 	}
-	m := vm.lessMetamethod(a, b)
-	return isTruthy(at(vm.call(m, []Value{a, b}), 0))
-}
-
-func (vm *VM) lessOrEqual(a, b Value) bool {
-	switch x := a.(type) {
-	case float64:
-		if y, ok := b.(float64); ok {
-			return x <= y
+	switch {
+	case op == opEqual:
+		if same := rawEqual(a, b); same || a.Table() == nil {
+			return same
 		}
-	case string:
-		if y, ok := b.(string); ok {
-			return x <= y
+		m := commonMetamethod(a, b, "__eq")
+		return !m.IsNil() && vm.call(m, a, b).IsTrue()
+	case a.isNumber() && b.isNumber():
+		return a.n < b.n || op == opLessEqual && a.n == b.n
+	case a.Type() != b.Type():
+		vm.fail("attempt to compare %s with %s", a.Type(), b.Type())
+	case op == opLessEqual:
+		if m := commonMetamethod(a, b, "__le"); !m.IsNil() {
+			return vm.call(m, a, b).IsTrue()
 		}
+		return !vm.compare(opLess, b, a)
 	}
-	if m := vm.metamethod(a, "__le"); m != nil && m == vm.metamethod(b, "__le") {
-		return isTruthy(at(vm.call(m, []Value{a, b}), 0))
+	m := commonMetamethod(a, b, "__lt")
+	if m.IsNil() {
+		vm.fail("attempt to compare two %s values", a.Type())
 	}
-	return !isTruthy(at(vm.call(vm.lessMetamethod(a, b), []Value{b, a}), 0))
-}
-
-// lessMetamethod returns the __lt metamethod shared by a and b, or raises an error if there is none.
-func (vm *VM) lessMetamethod(a, b Value) Value {
-	if m := vm.metamethod(a, "__lt"); m != nil && m == vm.metamethod(b, "__lt") {
-		return m
-	}
-	if x, y := TypeName(a), TypeName(b); x != y {
-		vm.Fail("attempt to compare %s with %s", x, y)
-	}
-	vm.Fail("attempt to compare two %s values", TypeName(a))
-	return nil
+	return vm.call(m, a, b).IsTrue()
 }

@@ -6,7 +6,8 @@ import "strings"
 // some patterns take exponential time.
 type matcher struct {
 	vm       *VM
-	s, p     string
+	subject  Value
+	s, p     string // the subject and the pattern
 	captures []capture
 	depth    int
 	work     int
@@ -20,7 +21,7 @@ const (
 	capturePosition = -2 // length of a position capture, "()"
 
 	maxCaptures     = 32
-	maxPatternDepth = 200
+	maxPatternDepth = 5000
 )
 
 // match matches p[pi:] against s[si:]. It returns the end of the match, or -1.
@@ -31,6 +32,7 @@ func (m *matcher) match(si, pi int) int {
 	if m.depth++; m.depth > maxPatternDepth {
 		m.vm.Fail("pattern too complex")
 	}
+	m.vm.ChargeRecursion(m.depth)
 	end := m.matchItems(si, pi)
 	m.depth--
 	return end
@@ -62,6 +64,9 @@ func (m *matcher) matchItems(si, pi int) int {
 			pi += 4
 			continue
 		case m.p[pi] == '%' && pi+1 < len(m.p) && m.p[pi+1] == 'f':
+			if byteAt(m.p, pi+2) != '[' {
+				m.vm.Fail("missing '[' after '%%f' in pattern")
+			}
 			next := m.classEnd(pi + 2)
 			if !m.matchFrontier(si, pi+2, next) {
 				return -1
@@ -189,9 +194,6 @@ func (m *matcher) matchBalance(si, pi int) int {
 
 // matchFrontier matches %f[set]: a transition from a character outside the set to one inside it.
 func (m *matcher) matchFrontier(si, pi, next int) bool {
-	if pi >= len(m.p) || m.p[pi] != '[' {
-		m.vm.Fail("missing '[' after '%%f' in pattern")
-	}
 	var before, here byte
 	if si > 0 {
 		before = m.s[si-1]
@@ -211,7 +213,7 @@ func (m *matcher) matchBackReference(si int, digit byte) int {
 	c := m.captures[i]
 	text := m.s[c.from : c.from+max(0, c.length)]
 	m.vm.ChargeSteps(len(text) / 64)
-	if strings.HasPrefix(m.s[si:], text) {
+	if c.length != capturePosition && strings.HasPrefix(m.s[si:], text) {
 		return si + len(text)
 	}
 	return -1
@@ -330,32 +332,33 @@ func inClass(c, class byte) bool {
 	return in
 }
 
-// results returns the captures. If there are none and whole is true, it returns the whole match.
-func (m *matcher) results(from, end int, whole bool) []Value {
-	n := len(m.captures)
-	if n == 0 && whole {
-		n = 1
+// pushCaptures pushes the captures, and returns their number. If there are none and whole is true, it pushes
+// the whole match.
+func (m *matcher) pushCaptures(from, end int, whole bool) int {
+	n := max(len(m.captures), boolToInt(whole))
+	for i := range n {
+		m.vm.Push(m.capture(i, from, end))
 	}
-	list := make([]Value, n)
-	for i := range list {
-		list[i] = m.capture(i, from, end)
-	}
-	return list
+	return n
 }
 
 func (m *matcher) capture(i, from, end int) Value {
-	if i >= len(m.captures) {
-		if i > 0 {
-			m.vm.Fail("invalid capture index")
-		}
-		return m.s[from:end]
+	c := m.span(i, from, end)
+	if m.vm.Work(1); c.length == capturePosition {
+		return Int(c.from + 1)
 	}
-	c := m.captures[i]
-	switch c.length {
-	case captureOpen:
+	return m.vm.Substring(m.subject, c.from, c.from+c.length)
+}
+
+// span returns capture i of a match. In a pattern without captures, the first is the whole match.
+func (m *matcher) span(i, from, end int) capture {
+	switch {
+	case i == 0 && len(m.captures) == 0:
+		return capture{from, end - from}
+	case i >= len(m.captures):
+		m.vm.Fail("invalid capture index")
+	case m.captures[i].length == captureOpen:
 		m.vm.Fail("unfinished capture")
-	case capturePosition:
-		return float64(c.from + 1)
 	}
-	return m.s[c.from : c.from+c.length]
+	return m.captures[i]
 }

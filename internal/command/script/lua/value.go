@@ -1,243 +1,203 @@
 package lua
 
 import (
+	"hash/maphash"
 	"math"
-	"strconv"
-	"strings"
 )
 
-// Value is a Lua value: nil, bool, float64, string, *Table, *function, *Builtin or *Userdata.
-type Value any
+// Value is a Lua value. The zero Value is nil.
+type Value struct {
+	o any // nil, bool, numberTag, nullTag, *str, *Table, *function, *builtin, *thread, or *cell in a register
+	n float64
+}
 
-// Userdata is an opaque value that is equal only to itself.
-type Userdata struct{ Text string }
+type (
+	numberTag struct{} // the number is in Value.n, so it needs no allocation
+	nullTag   struct{}
+)
 
-// TypeName returns the result of Lua's type function.
-func TypeName(v Value) string {
-	switch v.(type) {
-	case nil:
-		return "nil"
-	case bool:
-		return "boolean"
-	case float64:
-		return "number"
-	case string:
-		return "string"
-	case *Table:
-		return "table"
-	case *Userdata:
-		return "userdata"
+// Nil is nil, and Null is the userdata that stands for JSON's null.
+var Nil, Null = Value{}, Value{o: nullTag{}}
+
+// object is the header of everything that has an identity.
+type object struct {
+	mark mark
+	id   uint32 // replaces the address, on which no result may depend
+}
+
+func (o *object) header() *object { return o }
+
+// str is a string.
+type str struct {
+	s     string
+	owner *str // the string whose bytes s is a part of, or nil
+	mark  mark
+	hash  uint32 // 0 until it is needed
+}
+
+// function is a Lua closure.
+type function struct {
+	object
+	code     *prototype
+	upvalues []*cell
+}
+
+// cell holds a variable that a closure has captured.
+type cell struct {
+	object
+	v Value
+}
+
+// hashSeed protects tables from keys that are chosen to collide. No result or count depends on it.
+var hashSeed = maphash.MakeSeed()
+
+func (s *str) hashCode() uint32 {
+	if s.hash == 0 {
+		s.hash = uint32(maphash.String(hashSeed, s.s)) | 1<<31
 	}
-	return "function"
+	return s.hash
 }
 
-func isTruthy(v Value) bool {
-	b, isBool := v.(bool)
-	return v != nil && (!isBool || b)
-}
-
-// FormatNumber formats a number as Lua does, with 14 significant digits.
-func FormatNumber(n float64) string {
-	if n == math.Trunc(n) && math.Abs(n) < 1e14 {
-		if n == 0 && math.Signbit(n) {
-			return "-0"
-		}
-		return strconv.FormatInt(int64(n), 10)
+// share prepares the string for concurrent runs, which then never write to it.
+func (s *str) share() {
+	if s.mark != exempt {
+		s.mark = exempt
+		s.hashCode()
 	}
-	return cFloat(strconv.FormatFloat(n, 'g', 14, 64))
 }
 
-// cFloat converts Go's spelling of NaN and infinities to that of C.
-func cFloat(s string) string {
-	switch s {
-	case "NaN":
-		return "-nan"
-	case "+Inf":
-		return "inf"
-	case "-Inf":
-		return "-inf"
+// Constant returns a string that all runs may share, and for which none is charged.
+func Constant(s string) Value {
+	c := &str{s: s}
+	c.share()
+	return Value{o: c}
+}
+
+// Number returns n as a Value.
+func Number(n float64) Value { return Value{numberTag{}, n} }
+
+// Int returns n as a Value.
+func Int(n int) Value { return Value{numberTag{}, float64(n)} }
+
+// Bool returns b as a Value.
+func Bool(b bool) Value { return Value{o: b} }
+
+// IsNil reports whether the value is nil.
+func (v Value) IsNil() bool { return v.o == nil }
+
+// IsTrue reports whether the value is neither nil nor false.
+func (v Value) IsTrue() bool {
+	if b, ok := v.o.(bool); ok {
+		return b
 	}
-	return s
+	return v.o != nil
 }
 
-// ToString converts a string or number. ok is false for other values.
-func ToString(v Value) (s string, ok bool) {
-	switch v := v.(type) {
-	case string:
-		return v, true
-	case float64:
-		return FormatNumber(v), true
+func (v Value) isNumber() bool {
+	_, ok := v.o.(numberTag)
+	return ok
+}
+
+// setNumber avoids the write of a pointer if the value is a number already.
+func (v *Value) setNumber(n float64) {
+	if v.n = n; !v.isNumber() {
+		v.o = numberTag{}
+	}
+}
+
+// Num returns the value of a number, and 0 for other types.
+func (v Value) Num() float64 {
+	if v.isNumber() {
+		return v.n
+	}
+	return 0
+}
+
+// Str returns the value of a string. ok is false for other types.
+func (v Value) Str() (s string, ok bool) {
+	if s, ok := v.o.(*str); ok {
+		return s.s, true
 	}
 	return "", false
 }
 
-// ToNumber converts a number or a numeric string.
-func ToNumber(v Value) (n float64, ok bool) {
-	switch v := v.(type) {
-	case float64:
-		return v, true
-	case string:
-		return parseNumber(v)
+// ToString converts a string or number. ok is false for other types.
+func (v Value) ToString() (s string, ok bool) {
+	if v.isNumber() {
+		var b [maxNumberBytes]byte
+		return string(AppendNumber(b[:0], v.n, Precision)), true
 	}
-	return 0, false
+	return v.Str()
 }
 
-// parseNumber parses a number as C's strtod does.
-func parseNumber(s string) (float64, bool) {
-	if n, ok := parseDigits(s); ok {
-		return n, true
-	}
-	s = strings.Trim(s, " \t\n\v\f\r")
-	digits := strings.TrimLeft(s, "+-")
-	if len(s)-len(digits) > 1 || digits == "" || strings.ContainsRune(s, '_') {
-		return 0, false
-	}
-	if hex := strings.ToLower(digits); strings.HasPrefix(hex, "0x") {
-		if !strings.ContainsAny(hex, "p.") {
-			n, err := strconv.ParseUint(hex[2:], 16, 64)
-			if s[0] == '-' {
-				return -float64(n), err == nil
-			}
-			return float64(n), err == nil
-		}
-		if !strings.Contains(hex, "p") {
-			s += "p0"
-		}
-	}
-	n, err := strconv.ParseFloat(s, 64)
-	if err != nil && !math.IsInf(n, 0) {
-		return 0, false
-	}
-	return n, true
+// Table returns the value of a table, and nil for other types.
+func (v Value) Table() *Table {
+	t, _ := v.o.(*Table)
+	return t
 }
 
-// parseDigits is the fast path of parseNumber, for an integer without a sign that a float64 holds exactly.
-func parseDigits(s string) (float64, bool) {
-	if s == "" || len(s) > 15 {
-		return 0, false
+// position returns the value if it is an integer that can be a position in an array, and 0 otherwise.
+func (v Value) position() int {
+	if i := int(v.n); v.isNumber() && float64(i) == v.n && i > 0 && i < math.MaxInt32 {
+		return i
 	}
-	n := int64(0)
-	for i := range len(s) {
-		if s[i]-'0' > 9 {
-			return 0, false
-		}
-		n = n*10 + int64(s[i]-'0')
-	}
-	return float64(n), true
+	return 0
 }
 
-// Table is a Lua table, with an array part and an insertion-ordered hash part.
-//
-// Invariants:
-//  1. The last element of array is not nil, so its length is a border, as the # operator requires.
-//  2. The hash part has no value for an index in array, or for the index just after it.
-type Table struct {
-	array    []Value
-	hash     map[Value]int // index of each key in entries; nil while there are few
-	entries  []entry       // in insertion order, so that pairs is deterministic
-	deleted  int           // number of entries with a nil value
-	meta     *Table
-	ReadOnly bool // scripts cannot modify the table
+// Type is the type of a Value.
+type Type uint8
+
+// The types.
+const (
+	TypeNil Type = iota
+	TypeBoolean
+	TypeNumber
+	TypeString
+	TypeTable
+	TypeFunction
+	TypeThread
+	TypeUserdata
+)
+
+var typeNames = [...]Value{
+	Constant("nil"), Constant("boolean"), Constant("number"), Constant("string"),
+	Constant("table"), Constant("function"), Constant("thread"), Constant("userdata"),
 }
 
-type entry struct{ key, value Value }
+// String returns the result of Lua's type function.
+func (t Type) String() string { return typeNames[t].o.(*str).s }
 
-// maxUnindexed is the number of entries up to which a linear search is cheaper than building a map.
-const maxUnindexed = 8
-
-// find returns the index of a key in entries.
-func (t *Table) find(key Value) (at int, ok bool) {
-	if t.hash != nil {
-		at, ok = t.hash[key]
-		return at, ok
+// Type returns the type of the value.
+func (v Value) Type() Type {
+	switch v.o.(type) {
+	case nil:
+		return TypeNil
+	case bool:
+		return TypeBoolean
+	case numberTag:
+		return TypeNumber
+	case *str:
+		return TypeString
+	case *Table:
+		return TypeTable
+	case *thread:
+		return TypeThread
+	case nullTag:
+		return TypeUserdata
 	}
-	name, isString := key.(string)
-	for i := range t.entries {
-		if k := t.entries[i].key; !isString && k == key {
-			return i, true
-		} else if s, ok := k.(string); ok && isString && s == name {
-			return i, true
-		}
-	}
-	return 0, false
+	return TypeFunction
 }
 
-// addEntry appends an entry for a new key.
-func (t *Table) addEntry(key, value Value) {
-	switch {
-	case t.entries == nil:
-		t.entries = make([]entry, 0, maxUnindexed/2)
-	case t.hash == nil && len(t.entries) == maxUnindexed:
-		t.hash = make(map[Value]int, 2*maxUnindexed)
-		for i, e := range t.entries {
-			t.hash[e.key] = i
-		}
+// rawEqual compares two values without metamethods.
+func rawEqual(a, b Value) bool {
+	switch x := a.o.(type) {
+	case numberTag:
+		return b.isNumber() && a.n == b.n
+	case *str:
+		y, ok := b.o.(*str)
+		return ok && x.s == y.s
 	}
-	if t.hash != nil {
-		t.hash[key] = len(t.entries)
-	}
-	t.entries = append(t.entries, entry{key, value})
-}
-
-// Len returns the result of the # operator.
-func (t *Table) Len() int { return len(t.array) }
-
-// arrayIndex returns the 0-based array index for key, or -1 if key is not a positive integer.
-func arrayIndex(key Value) int {
-	n, ok := key.(float64)
-	if i := int(n); ok && float64(i) == n && i > 0 {
-		return i - 1
-	}
-	return -1
-}
-
-// Get returns the value of a key, without metatables.
-func (t *Table) Get(key Value) Value {
-	if i := arrayIndex(key); i >= 0 && i < len(t.array) {
-		return t.array[i]
-	}
-	if at, ok := t.find(key); ok {
-		return t.entries[at].value
-	}
-	return nil
-}
-
-// Index returns the element at the 1-based index i.
-func (t *Table) Index(i int) Value {
-	if i >= 1 && i <= len(t.array) {
-		return t.array[i-1]
-	}
-	return t.Get(float64(i))
-}
-
-// Set sets the value of a key, without metatables. The key must not be nil or NaN. It reports
-// whether the table has grown.
-func (t *Table) Set(key, value Value) (grown bool) {
-	switch i := arrayIndex(key); {
-	case i >= 0 && i < len(t.array):
-		t.array[i] = value
-		for n := len(t.array); n > 0 && t.array[n-1] == nil; n-- {
-			t.array = t.array[:n-1]
-		}
-		return false
-	case i == len(t.array) && value != nil:
-		t.Append(value)
-		return true
-	}
-	if at, ok := t.find(key); ok {
-		e := &t.entries[at]
-		t.deleted += boolToInt(e.value != nil && value == nil) - boolToInt(e.value == nil && value != nil)
-		e.value = value
-		return false
-	}
-	if value == nil {
-		return false
-	}
-	if t.deleted > maxUnindexed && t.deleted > len(t.entries)/2 {
-		t.compactEntries()
-	}
-	t.addEntry(key, value)
-	return true
+	return a.o == b.o
 }
 
 func boolToInt(b bool) int {
@@ -246,101 +206,3 @@ func boolToInt(b bool) int {
 	}
 	return 0
 }
-
-// Append adds an element at the end of the array, and migrates any directly following elements from the
-// hash part.
-func (t *Table) Append(value Value) {
-	if t.array == nil {
-		t.array = make([]Value, 0, 4)
-	}
-	t.array = append(t.array, value)
-	if len(t.entries) == 0 {
-		return
-	}
-	t.deleteEntry(float64(len(t.array)))
-	for {
-		key := float64(len(t.array) + 1)
-		at, ok := t.find(key)
-		if !ok || t.entries[at].value == nil {
-			return
-		}
-		t.array = append(t.array, t.entries[at].value)
-		t.deleteEntry(key)
-	}
-}
-
-// deleteEntry removes a key from the hash part. It leaves the entry in place, so that Next can continue
-// from it.
-func (t *Table) deleteEntry(key Value) {
-	if at, ok := t.find(key); ok {
-		t.deleted += boolToInt(t.entries[at].value != nil)
-		t.entries[at].value = nil
-	}
-}
-
-// compactEntries drops the deleted entries. The table has a map, because they exceed maxUnindexed.
-func (t *Table) compactEntries() {
-	kept := t.entries[:0]
-	clear(t.hash)
-	for _, e := range t.entries {
-		if e.value != nil {
-			t.hash[e.key] = len(kept)
-			kept = append(kept, e)
-		}
-	}
-	clear(t.entries[len(kept):])
-	t.entries, t.deleted = kept, 0
-}
-
-// Next returns the pair after key, or the first pair if key is nil. At the end, next is nil. steps is the
-// number of slots examined. ok is false if key is not in the table.
-func (t *Table) Next(key Value) (next, value Value, steps int, ok bool) {
-	at := 0
-	if key != nil {
-		if at = arrayIndex(key) + 1; at == 0 || at > len(t.array) {
-			e, found := t.find(key)
-			switch {
-			case found:
-				at = len(t.array) + e + 1
-			case at == 0:
-				return nil, nil, 0, false
-			default:
-				at = len(t.array) // key was at the end of the array and has been removed
-			}
-		}
-	}
-	for ; at < len(t.array); at++ {
-		if steps++; t.array[at] != nil {
-			return Number(float64(at + 1)), t.array[at], steps, true
-		}
-	}
-	for at = max(0, at-len(t.array)); at < len(t.entries); at++ {
-		if steps++; t.entries[at].value != nil {
-			return t.entries[at].key, t.entries[at].value, steps, true
-		}
-	}
-	return nil, nil, steps, true
-}
-
-// WithMeta sets the table's metatable and returns the table.
-func (t *Table) WithMeta(m *Table) *Table {
-	t.meta = m
-	return t
-}
-
-// Pairs calls do for each pair, in the order of next, until it returns false.
-func (t *Table) Pairs(do func(key, value Value) bool) {
-	for i, v := range t.array {
-		if v != nil && !do(Number(float64(i+1)), v) {
-			return
-		}
-	}
-	for _, e := range t.entries {
-		if e.value != nil && !do(e.key, e.value) {
-			return
-		}
-	}
-}
-
-// Size returns the number of slots that Pairs visits.
-func (t *Table) Size() int { return len(t.array) + len(t.entries) }

@@ -18,11 +18,12 @@ var structLibrary = lua.Library(map[string]lua.Func{
 
 // structFormat iterates over the options of a format string.
 type structFormat struct {
-	c         lua.Call
-	text      string
-	bigEndian bool
-	align     int
-	pos       int // current offset in the data
+	c            lua.Call
+	text         string
+	bigEndian    bool
+	align        int
+	pos          int  // current offset in the data
+	skipsUnknown bool // letters and digits that are no options
 }
 
 const maxIntBytes = 32
@@ -93,7 +94,9 @@ func (f *structFormat) applyControl(option byte) {
 			f.c.Fail("alignment %d is not a power of 2", f.align)
 		}
 	default:
-		f.c.ArgError(1, "invalid format option '%c'", option)
+		if !f.skipsUnknown || !isDigit(option) && (option|0x20)-'a' >= 26 {
+			f.c.ArgError(1, "invalid format option '%c'", option)
+		}
 	}
 }
 
@@ -146,7 +149,7 @@ func (f *structFormat) applyByteOrder(b []byte) []byte {
 
 func unpackStruct(c lua.Call) int {
 	f, data := newStructFormat(c), c.Str(2)
-	if f.pos = c.IntOr(3, 1) - 1; f.pos < 0 {
+	if f.pos = c.IntOr(3, 1) - 1; f.pos == -1 {
 		c.ArgError(3, "offset must be 1 or greater")
 	}
 	for {
@@ -217,6 +220,7 @@ func (f *structFormat) decodeNumber(option byte, b []byte) float64 {
 
 func sizeOfStruct(c lua.Call) int {
 	f := newStructFormat(c)
+	f.skipsUnknown = true
 	for {
 		option, size, padding := f.next()
 		switch {

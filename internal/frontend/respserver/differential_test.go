@@ -31,6 +31,11 @@ func TestDifferentialScripts(t *testing.T) {
 	difftest.RunScripts(t, s.Addr().String())
 }
 
+func TestDifferentialLua(t *testing.T) {
+	s, _ := startPort(t, nil)
+	difftest.RunLua(t, s.Addr().String(), 100**programs)
+}
+
 func TestDifferentialCommandInfo(t *testing.T) {
 	s, _ := startPort(t, nil)
 	difftest.RunCommandInfo(t, s.Addr().String())

@@ -57,13 +57,23 @@ func (c *compiler) compileAssignments(at *node, targets []*node, values *node) {
 		c.compileAssignment(at, targets[0], values.children[0])
 		return
 	}
-	places := make([][2]int32, len(targets))
+	assigned := map[*variable]int{} // the last index among the targets
 	for i, target := range targets {
-		for j, n := range target.children {
-			places[i][j] = c.push(n)
+		assigned[target.variable] = i
+	}
+	places := make([][2]int32, len(targets))
+	pushPlaces := func(late bool) { // as in operands, a local variable is read late, unless it is a later target
+		for i, target := range targets {
+			for j, n := range target.children {
+				if late == (n.kind == localExpr && assigned[n.variable] <= i) {
+					places[i][j] = c.push(n)
+				}
+			}
 		}
 	}
+	pushPlaces(false)
 	first := c.pushExactly(values, len(targets))
+	pushPlaces(true)
 	for i, target := range slices.Backward(targets) {
 		c.emitStore(at, target, places[i], first+int32(i))
 	}

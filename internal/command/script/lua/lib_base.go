@@ -97,11 +97,15 @@ func protectedCall(c Call) int {
 	if err == nil {
 		return n
 	}
-	// Redis raises the errors of commands as tables, and its pcall returns their text.
-	if t := err.Value.Table(); t != nil && isText(t.Field("err")) {
-		return c.Return(Bool(false), t.Field("err"))
+	t := err.Value.Table()
+	if t == nil {
+		return c.Return(Bool(false), err.Value)
 	}
-	return c.Return(Bool(false), err.Value)
+	// Redis raises the errors of commands as tables, and its pcall returns their text.
+	if text := t.Field("err"); isText(text) {
+		return c.Return(Bool(false), text)
+	}
+	return c.Return(Bool(false), err.Value, t.Field("err"))
 }
 
 // callWithHandler implements xpcall. The handler also gets its own errors.

@@ -152,6 +152,9 @@ func unpackStruct(c lua.Call) int {
 	if f.pos = c.IntOr(3, 1) - 1; f.pos == -1 {
 		c.ArgError(3, "offset must be 1 or greater")
 	}
+	if f.text != "" {
+		f.requireData(data, 0)
+	}
 	for {
 		option, size, padding := f.next()
 		if option == 0 {
@@ -191,7 +194,7 @@ func (f *structFormat) requireData(data string, size int) {
 func (f *structFormat) previousSize() int {
 	if values := f.c.Pushed(); len(values) > 0 {
 		if n, ok := f.c.ToNumber(values[len(values)-1]); ok {
-			return lua.ToInt(n)
+			return int(lua.ToUint(n))
 		}
 	}
 	f.c.Fail("format 'c0' needs a previous size")

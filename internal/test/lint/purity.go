@@ -33,7 +33,7 @@ var impure = map[string]string{
 
 // pureLibraries are the external packages that pure packages may import. Raft gets its randomness from
 // crypto/rand.Reader, which the simulator replaces.
-var pureLibraries = []string{"go.etcd.io/raft/v3", "google.golang.org/protobuf/proto", "github.com/zeebo/xxh3", "github.com/yuin/gopher-lua/ast", "github.com/yuin/gopher-lua/parse"}
+var pureLibraries = []string{"go.etcd.io/raft/v3", "google.golang.org/protobuf/proto", "github.com/zeebo/xxh3"}
 
 // purity finds goroutines, channels and impure imports in the pure packages.
 func purity(t *tree) (found []finding) {

@@ -79,7 +79,7 @@ func (l *lexer) skipWhile(matches func(byte) bool) {
 
 // advance reads the next token.
 func (l *lexer) advance() {
-	l.vm.Work(2)
+	l.vm.ChargeSteps(2)
 	l.lastLine, l.lastKind = l.line, l.kind
 	for l.skipWhile(isSpace); l.peek(0) == '-' && l.peek(1) == '-'; l.skipWhile(isSpace) {
 		l.at += 2

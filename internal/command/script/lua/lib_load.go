@@ -37,7 +37,6 @@ func loadPieces(c Call) int {
 func (c Call) load(chunk string, read func() string) int {
 	err := c.try(func() {
 		source := read()
-		c.ChargeSteps(throwSteps + len(source)/8)
 		c.Push(c.newClosure(c.compile(c.parse(source, chunk), source, chunk).main, nil))
 	})
 	if err != nil {

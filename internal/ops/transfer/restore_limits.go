@@ -151,9 +151,9 @@ func (r *restoration) checkSizes(c *conn, maxValue int64) error {
 // checkKeyLength fails if the store refuses to create the key. Renaming a key to itself has no effect.
 func (c *conn) checkKeyLength(key []byte) error {
 	_, err := c.do("RENAMENX", string(key), string(key))
-	if hasErrorPrefix(err, "ERR key of") {
+	if hasErrorPrefix(err, "ERR key of") || hasErrorPrefix(err, "NOPERM") && !strings.Contains(err.Error(), "renamenx") {
 		return fmt.Errorf("the file has the key %.60q: %w", key, err)
-	} else if hasErrorPrefix(err, "ERR no such key") {
+	} else if hasErrorPrefix(err, "ERR") || hasErrorPrefix(err, "NOPERM") { // the restore itself does not need the command
 		return nil
 	}
 	return err

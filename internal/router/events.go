@@ -87,9 +87,9 @@ var eventSpecs = [...]eventSpec{
 	step.EventScrubbed:           {"scrub_passes", "Scrub passes that verified every replica.", zap.InfoLevel, "a scrub pass is complete", logFields{valuesField}},
 	step.EventUnrepaired:         {"repair_failures", "Times that corrupt values could not be repaired, in a scrub or before a replica is dropped.", zap.ErrorLevel, "server has corrupt values that could not be repaired: its log names the keys", logFields{serverField, partitionField, valuesField}},
 	step.EventCollectionsEnabled: {"collections_enabled", "Times that the store was switched to the data format with collections.", zap.InfoLevel, "the store has its first collection or SWAPDB: releases up to 0.2.0 can no longer run it", nil},
-	step.EventScriptBusy:         {"scripts_busy", "Scripts that ran longer than busy-reply-threshold.", zap.WarnLevel, "a script is still running, and clients of its keys get BUSY: wait, or stop it with SCRIPT KILL or FUNCTION KILL", nil},
-	step.EventScriptKilled:       {"scripts_killed", "Scripts that SCRIPT KILL or FUNCTION KILL stopped.", zap.WarnLevel, "a client has killed a script", nil},
-	step.EventScriptTimedOut:     {"scripts_timed_out", "Scripts that exceeded --script-time.", zap.WarnLevel, "a script exceeded --script-time and was stopped", nil},
+	step.EventScriptBusy:         {"scripts_busy", "Scripts that ran longer than busy-reply-threshold.", zap.WarnLevel, "a script is still running, and clients of its keys get BUSY: wait, or stop it with SCRIPT KILL or FUNCTION KILL", logFields{durationField}},
+	step.EventScriptKilled:       {"scripts_killed", "Scripts that SCRIPT KILL or FUNCTION KILL stopped.", zap.WarnLevel, "a client has killed a script", logFields{durationField}},
+	step.EventScriptTimedOut:     {"scripts_timed_out", "Scripts that exceeded --script-time.", zap.WarnLevel, "a script exceeded --script-time and was stopped", logFields{durationField}},
 	step.EventTxnRefused:         {"transactions_too_large", "Commands, scripts and transactions whose keys, values or replies exceeded --transaction-budget.", zap.WarnLevel, "a command, script or transaction exceeded --transaction-budget and was refused", nil},
 }
 

@@ -118,6 +118,8 @@ var (
 	blockedClients = newDesc("blocked_clients", "Clients that wait in a blocking command, such as BRPOP.")
 	clientBytes    = newDesc("client_request_bytes", "Memory used by requests that await a reply.")
 	replyBytes     = newDesc("client_answer_bytes", "Memory used by replies that clients have not read; --answer-budget limits it.")
+	txnBytes       = newDesc("transaction_bytes", "Memory used by running scripts, transactions and multi-key commands; --transaction-budget limits it.")
+	longScripts    = newDesc("long_scripts", "Running scripts that need more than one time slice.")
 	opened         = newDesc("client_connections_total", "Client connections accepted.")
 	rejected       = newDesc("client_rejections_total", "Client connections refused.")
 	commands       = newDesc("commands_total", "Client commands executed.")
@@ -147,7 +149,7 @@ func (gauges) Describe(to chan<- *prometheus.Desc) {
 		serverState, serverOwed, serverDirty, serverKeys, serverFull, serverMem, serverDisk, converged, tableOwed, tableBuffer, tableShrunk, tableBytes, tableDirty,
 		journalFailed, clients, blockedClients, clientBytes, replyBytes, opened, rejected, commands, requests, denied, expired, evicted, heldBytes, bytesIn, bytesOut,
 		hits, misses, limit, commandLatency, buildInfo, certificate, backupTime, movesLeft,
-		scrubProgress, scrubFinished, scrubUnrepaired,
+		scrubProgress, scrubFinished, scrubUnrepaired, txnBytes, longScripts,
 	} {
 		to <- d
 	}
@@ -178,7 +180,7 @@ func (g gauges) Collect(to chan<- prometheus.Metric) {
 	if scrub, err := g.r.Scrub(ctx); err == nil {
 		emitScrub(to, &scrub)
 	}
-	g.r.emitPages(to)
+	g.r.emitCoreUsage(to)
 	if port := g.r.clients.Load(); port != nil {
 		emitClients(to, port.Stats())
 		end := 0.0

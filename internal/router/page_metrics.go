@@ -34,13 +34,16 @@ var pageMetrics = []struct {
 		prometheus.CounterValue, func(u *coord.PageUsage) int64 { return u.CollectorPasses }},
 }
 
-func (r *Router) emitPages(to chan<- prometheus.Metric) {
+// emitCoreUsage emits the metrics of pages and transactions.
+func (r *Router) emitCoreUsage(to chan<- prometheus.Metric) {
 	if !r.isServing() {
 		return
 	}
 	r.mu.Lock()
-	usage := r.mu.core.PageUsage()
+	usage, vitals := r.mu.core.PageUsage(), r.mu.core.Vitals()
 	r.mu.Unlock()
+	emit(to, txnBytes, prometheus.GaugeValue, float64(vitals.TxnBytes))
+	emit(to, longScripts, prometheus.GaugeValue, float64(vitals.LongScripts))
 	for _, m := range pageMetrics {
 		emit(to, m.desc, m.kind, float64(m.value(&usage)))
 	}

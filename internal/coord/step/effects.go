@@ -213,6 +213,8 @@ type Effects struct {
 	// Stored counts one replica of the live keys of all databases, as of the last heartbeats.
 	Stored wire.Keyspace
 	TickAt int64 // when the next InTick is due, as Now.Mono; a later step may change it
+	// Slicing means that a long run waits for its next time slice, which an earlier InTick would give it.
+	Slicing bool
 
 	// NotifyFlags is set by the driver before a step, and added to the flags of its requests:
 	// command.Notify if changes have subscribers, plus command.NotifyNew if they need to know whether a key

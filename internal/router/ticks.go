@@ -1,0 +1,51 @@
+package router
+
+import (
+	"runtime"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
+)
+
+// minTickDelay separates a step from a tick that is already due when the step ends. Otherwise the time slices
+// of a long command would run back to back, and keep Router.mu from the goroutines that read sockets.
+const minTickDelay = 500 * time.Microsecond
+
+// scheduleTickLocked sets the ticker after a step.
+func (r *Router) scheduleTickLocked(e *step.Effects) {
+	if e.TickAt == r.mu.tickAt {
+		return
+	}
+	begun := r.stepsBegun.Load()
+	delay := max(time.Duration(e.TickAt-r.now().Mono), minTickDelay)
+	// A long run needs no pause if no other step has begun since its previous slice. With one processor none
+	// could have, because the sockets are polled only in pauses.
+	if e.Slicing && begun == r.mu.stepsSeen+1 && runtime.GOMAXPROCS(0) > 1 {
+		delay = 0
+	}
+	r.mu.tickAt, r.mu.stepsSeen = e.TickAt, begun
+	r.ticker.Reset(delay)
+}
+
+// runTicker delivers ticks and large-value notifications to the core, until the router stops.
+func (r *Router) runTicker() {
+	defer r.running.Done()
+	defer r.ticker.Stop()
+	var batch []step.Input
+	for {
+		batch = batch[:0]
+		select {
+		case <-r.ticker.C:
+			batch = append(r.appendLinkProgress(batch), step.Input{Kind: step.InTick})
+		case <-r.large.wake:
+		case <-r.stopping:
+			return
+		}
+		r.step(r.large.drainTo(batch))
+		r.publishExpiry()
+		r.invalidateCachesAfterCrash()
+		if port := r.clients.Load(); port != nil {
+			r.history.sample(r.clock.wallMillis(time.Now()), port.Stats)
+		}
+	}
+}

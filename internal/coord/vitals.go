@@ -5,6 +5,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/peers"
 	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/coord/rows"
+	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
@@ -32,6 +33,7 @@ type Vitals struct {
 	Slicing            bool  // a long run waits for its next time slice
 	Collecting         bool  // a pass of the page collector is running
 	TxnBytes           int64 // the part of Config.TxnBytes in use
+	LocksAll           bool  // a transaction has locked all databases, to list several
 	LongScripts        int   // scripts that have exceeded an ordinary run
 }
 
@@ -45,7 +47,7 @@ func (c *Core) Vitals() Vitals {
 		Queued: c.work.Memory.Waiting(), Batched: c.rounds.Txns.Batched, Hot: c.work.Hot.Hits,
 		Suspects: len(c.history.Suspect.List) > 0, Comparing: c.healing.Sweep.Active, Doubts: c.peers.Doubt.On,
 		Pages: c.pages.Stats, Collecting: c.pages.Collecting(), Slicing: c.pages.Slicing(), Gated: c.gate.closed,
-		TxnBytes: c.work.TxnBytes, LongScripts: c.work.Long.CountScripts(),
+		TxnBytes: c.work.TxnBytes, LongScripts: c.work.Long.CountScripts(), LocksAll: c.work.Database.Covers(step.AllDatabases),
 	}
 }
 

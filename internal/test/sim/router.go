@@ -165,7 +165,7 @@ func (r *Router) Up() bool { return r.core != nil && r.core.Serving() }
 
 func (r *Router) Step(in ...step.Input) {
 	r.effects.Reset()
-	r.effects.Limit = r.w.Limit
+	r.effects.Limit, r.effects.BusyMillis = r.w.Limit, r.w.BusyMillis
 	if r.w.Notifies {
 		r.effects.NotifyFlags = command.Notify
 	}

@@ -25,6 +25,7 @@ type World struct {
 	Router       *Router
 	Limit        step.Limit // the store's data limit and eviction policy
 	Notifies     bool       // the core publishes changes, as it does for keyspace notifications
+	BusyMillis   int64      // see step.Effects
 	Paused       *Router    // a second, paused router, whose traffic waits; nil if there is none
 	Servers      []*Server
 	group        *RaftGroup // nil with a standalone router

@@ -248,8 +248,14 @@ func (pc *pageChecker) readKeys(hl *healer, h *collectionHistory) {
 		if h.used>>i&1 == 0 {
 			continue
 		}
-		db, name := i/oracle.CollectionKeys, string(h.keys[i].Name)
-		if templates := collectionTemplates[read(oracle.Statement{DB: db, Argv: []string{"type", name}})]; templates != nil {
+		db, name := i/oracle.DatabaseKeys, string(h.keys[i].Name)
+		kind := "string"
+		if i%oracle.DatabaseKeys < oracle.CollectionKeys {
+			kind = read(oracle.Statement{DB: db, Argv: []string{"type", name}})
+		}
+		if kind == "string" {
+			read(oracle.Statement{DB: db, Argv: []string{"get", name}})
+		} else if templates := collectionTemplates[kind]; templates != nil {
 			s := cw.generator.expand(templates[1])
 			s.DB, s.Argv[1] = db, name
 			read(s)
@@ -310,7 +316,7 @@ func (pc *pageChecker) checkNoGarbage(hl *healer) {
 // may be an overwritten one, whose pages are unknown.
 func (pc *pageChecker) syncExpiringKeys() {
 	for _, h := range pc.workload.histories {
-		for _, k := range h.keys {
+		for _, k := range h.usedKeys {
 			srv := pc.w.Servers[pc.w.Holders(k.partition())[0]]
 			if head, _, _, _ := srv.Store().Read(k.DB, k.Name, nil); head.Expiry != 0 && srv.Unsynced() {
 				_, _ = srv.Store().Sync() // after an error the pages count as garbage, and the check fails

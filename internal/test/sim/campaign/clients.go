@@ -23,6 +23,7 @@ type clientWorkload struct {
 	liveness *livenessChecker
 	expiry   *expiryChecker
 	multiKey *multiKeyWorkload
+	scripts  *scriptChecker
 
 	collections *collectionWorkload // nil in a run without them
 
@@ -33,10 +34,10 @@ type clientWorkload struct {
 
 func newClientWorkload(
 	e *env, calls *callLog, model *replicaModel, liveness *livenessChecker, expiry *expiryChecker,
-	multiKey *multiKeyWorkload,
+	multiKey *multiKeyWorkload, scripts *scriptChecker,
 ) *clientWorkload {
 	return &clientWorkload{
-		env: e, calls: calls, model: model, liveness: liveness, expiry: expiry, multiKey: multiKey,
+		env: e, calls: calls, model: model, liveness: liveness, expiry: expiry, multiKey: multiKey, scripts: scripts,
 		connIDs: make([]step.ConnID, e.p.Clients+1),
 	}
 }
@@ -127,7 +128,7 @@ func (cw *clientWorkload) beginCall(call *oracle.Call) *oracle.Call {
 
 // handleReply completes the pending call that a reply belongs to, and checks the reply.
 func (cw *clientWorkload) handleReply(rp step.Reply, b []byte) {
-	if cw.multiKey.handleReply(&rp, b) || cw.collections != nil && cw.collections.handleReply(&rp, b) {
+	if cw.scripts.handleReply(&rp) || cw.multiKey.handleReply(&rp, b) || cw.collections != nil && cw.collections.handleReply(&rp, b) {
 		return
 	}
 	c := cw.calls.pending[rp.Tag]

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/test/sim"
@@ -16,7 +17,8 @@ import (
 // expensive to check, or when a fault may have destroyed one of its keys.
 type collectionWorkload struct {
 	*env
-	model *replicaModel
+	model   *replicaModel
+	scripts *scriptChecker
 
 	generator collectionGenerator
 	histories []*collectionHistory
@@ -24,7 +26,8 @@ type collectionWorkload struct {
 	abandoned map[uint64]bool // tags whose replies no client waits for
 	clients   [oracle.CollectionClients]collectionClient
 	lastConn  step.ConnID
-	draining  bool // the clients read their snapshots without pauses
+	occupied  [collectionDatabases]reqtable.PartitionSet // the partitions of the keys that are used
+	draining  bool                                       // the clients read their snapshots without pauses
 }
 
 // collectionHistory is the calls on the keys of two databases.
@@ -32,8 +35,10 @@ type collectionHistory struct {
 	oracle.CollectionHistory
 	db       kv.DB // the first database
 	keys     []Key
-	used     uint8 // bit set of the keys that calls have named
-	unknowns int   // writes of unknown outcome
+	used     oracle.KeySet // the stored keys that calls may have named
+	usedKeys []Key         // the same
+	swapped  bool          // SWAPDB was sent
+	unknowns int           // writes of unknown outcome
 
 	cut       bool // a fault may have undone an acknowledged write, so later calls are not checked
 	keysLost  bool // a fault may have brought back a record whose pages were deleted
@@ -67,9 +72,9 @@ const (
 	firstCollectionConn = 1 << 40
 )
 
-func newCollectionWorkload(e *env, model *replicaModel) *collectionWorkload {
+func newCollectionWorkload(e *env, model *replicaModel, scripts *scriptChecker) *collectionWorkload {
 	return &collectionWorkload{
-		env: e, model: model, abandoned: map[uint64]bool{}, lastConn: firstCollectionConn,
+		env: e, model: model, scripts: scripts, abandoned: map[uint64]bool{}, lastConn: firstCollectionConn,
 		generator: collectionGenerator{rng: e.p.stream(0xc013)},
 	}
 }
@@ -86,12 +91,37 @@ func (cw *collectionWorkload) currentHistory() *collectionHistory {
 		return nil
 	}
 	h := &collectionHistory{db: collectionDB + kv.DB(2*n)}
-	for i := range 2 * oracle.CollectionKeys {
-		h.keys = append(h.keys, Key{DB: h.db + kv.DB(i/oracle.CollectionKeys), Name: []byte(oracle.CollectionKey(i % oracle.CollectionKeys))})
-	}
+	h.keys = historyKeys(h.db)
 	cw.histories, cw.generator.kind = append(cw.histories, h), cw.generator.drawKind()
 	cw.tracef("collection history %d has databases %d and %d", n, h.db, h.db+1)
 	return h
+}
+
+// historyKeys returns the keys of the history that begins at a database, in the order of an oracle.KeySet.
+func historyKeys(first kv.DB) (keys []Key) {
+	for i := range 2 * oracle.DatabaseKeys {
+		keys = append(keys, Key{DB: first + kv.DB(i/oracle.DatabaseKeys), Name: []byte(oracle.CollectionKey(i % oracle.DatabaseKeys))})
+	}
+	return keys
+}
+
+// markUsed records the keys that a statement may store.
+func (cw *collectionWorkload) markUsed(h *collectionHistory, s *oracle.Statement) {
+	before := h.used
+	if s.Argv[0] == "swapdb" {
+		h.swapped = true
+	} else if s.Argv[0] != "flushdb" && !s.Lists() {
+		h.used |= s.Keys()
+	}
+	if h.swapped {
+		h.used |= h.used.Swapped()
+	}
+	for i, k := range h.keys {
+		if (h.used&^before)>>i&1 == 1 {
+			h.usedKeys = append(h.usedKeys, k)
+			cw.occupied[k.DB].Add(k.partition())
+		}
+	}
 }
 
 // reseed makes the next random choices depend only on the step, so that shrinking does not change them.
@@ -110,6 +140,8 @@ func (cw *collectionWorkload) sendRandom() {
 	switch n := g.rng.IntN(100); {
 	case len(h.Calls) < 2:
 		cw.send(h, client, asCommand, g.drawFill(len(h.Calls)))
+	case cw.drawsScripted():
+		cw.sendScripted(h, client)
 	case cw.clients[client].watches == h && n < 70, n < 8:
 		cw.send(h, client, asTransaction, cw.drawStatements()...)
 	case n < 14:
@@ -150,7 +182,7 @@ func (cw *collectionWorkload) sendPipeline(h *collectionHistory, client int) {
 		if s.DB, s.Argv[1] = 0, key; s.Keys()&(s.Keys()-1) != 0 || !cw.hasRoom(h) {
 			continue
 		}
-		c := cw.send(h, client, asCommand, s)
+		c := cw.sendPipelined(h, client, s)
 		c.After, previous = previous, c.CollectionCall
 	}
 }
@@ -248,17 +280,18 @@ func (cw *collectionWorkload) send(h *collectionHistory, client int, form reques
 		from.watches = nil
 	}
 	for i := range list {
-		h.used |= list[i].Keys()
+		cw.markUsed(h, &list[i])
 	}
 	if cw.pending = append(cw.pending, c); !h.cut {
 		h.Calls = append(h.Calls, c.CollectionCall)
 	}
-	in := buildInput(c.CollectionCall, form, h.db)
+	in := cw.buildInput(c)
 	in.Conn, in.Tag, in.MayStream = from.conn, c.tag, in.Op == step.OpCommand
 	if cw.trace {
 		cw.tracef("databases %d, form %d: %s", h.db, form, c)
 	}
 	rt := from.router
+	cw.scripts.track(rt, &in)
 	cw.w.As(rt, func() { rt.Request(in) })
 	return c
 }

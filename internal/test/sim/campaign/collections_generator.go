@@ -16,7 +16,7 @@ import (
 //	$m  a member from a pool   $s  a score
 //	$i  an index from 0        $j  an index from either end
 //	$n  a small count          $t  a time in milliseconds
-//	$w  left or right
+//	$w  left or right          $c  a counter
 //
 // The words after * are repeated, usually a few times and sometimes dozens of times.
 
@@ -106,6 +106,8 @@ func (g *collectionGenerator) drawWord(word string) string {
 	case "$K":
 		g.lastKey = (g.lastKey + 1 + g.rng.IntN(oracle.CollectionKeys-1)) % oracle.CollectionKeys
 		return oracle.CollectionKey(g.lastKey)
+	case "$c":
+		return oracle.Counter(g.rng.IntN(pick(g.rng, 2, oracle.Counters)))
 	case "$e":
 		g.elements++
 		return elementName(g.elements)

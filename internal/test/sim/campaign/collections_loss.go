@@ -105,7 +105,7 @@ func (pt *pageTracker) markPresent(r *hiddenRecord) {
 // isEmpty tells the garbage collector which partitions it need not list: no disk has a live record there.
 func (pt *pageTracker) isEmpty(db kv.DB, p kv.Partition) bool {
 	if !db.Hidden() {
-		return hasNoCollectionKey(db, p)
+		return !pt.workload.occupied[db].Has(p)
 	}
 	list := &pt.present[db-kv.Anchors][p]
 	if len(*list) == 0 {
@@ -138,8 +138,8 @@ func (pt *pageTracker) LosingVolume(n placement.Server, older serverdisk.Volume)
 		return pt.model.adopting || !pt.model.keyExpendable(int(n), k) || older != nil && pt.model.backupRevives(int(n), k, older)
 	}
 	for _, h := range pt.workload.histories {
-		for i := range h.keys {
-			if endangered(&h.keys[i]) {
+		for i := range h.usedKeys {
+			if endangered(&h.usedKeys[i]) {
 				pt.loseKeys(h)
 			}
 		}
@@ -160,7 +160,7 @@ func (pt *pageTracker) lastCopyIsCorrupt(n int) bool {
 		return pt.w.Servers[n].IsCorrupt(k.DB, k.Name) && !pt.model.newestOnOtherServer(n, &k).Exists()
 	}
 	return slices.ContainsFunc(pt.order, func(r *hiddenRecord) bool { return pt.damaged[r.name.Tree] && lost(r.Key) }) ||
-		slices.ContainsFunc(pt.workload.histories, func(h *collectionHistory) bool { return h.keysLost && slices.ContainsFunc(h.keys[:], lost) })
+		slices.ContainsFunc(pt.workload.histories, func(h *collectionHistory) bool { return h.keysLost && slices.ContainsFunc(h.usedKeys, lost) })
 }
 
 // LosingPower cuts the histories whose acknowledged writes may be lost. Their pages must survive.
@@ -170,7 +170,7 @@ func (pt *pageTracker) LosingPower(n placement.Server) {
 	}
 	srv := pt.w.Servers[n]
 	for _, h := range pt.workload.histories {
-		for _, k := range h.keys {
+		for _, k := range h.usedKeys {
 			if now, _ := srv.Store().Head(k.DB, k.Name); now != srv.DurableHead(k.DB, k.Name) {
 				pt.workload.cutHistory(h)
 			}

@@ -50,6 +50,7 @@ func (p *Params) drawCollections() {
 		c.CollectMillis = 60_000
 	}
 	p.drawPurgeTimers()
+	p.drawScripts()
 	c.Trees.BufferBytes = pick(p.stream(0xc0b0), 0, 48, 48, 100, 256)
 }
 
@@ -57,7 +58,8 @@ func (p *Params) describeCollections() string {
 	if !p.Collections {
 		return ""
 	}
-	return fmt.Sprintf("collections: %+v, collected every %d ms\n", p.Config.Trees, p.Config.CollectMillis)
+	return fmt.Sprintf("collections: %+v, collected every %d ms\nlong scripts: %v, busy after %d ms, stopped after %d ms, budget %d\n",
+		p.Config.Trees, p.Config.CollectMillis, p.Scripts, p.BusyMillis, p.Config.ScriptMillis, p.Config.TxnBytes)
 }
 
 // addCollections creates the components of a run with collections, and puts them before the other observers.
@@ -65,7 +67,7 @@ func (r *run) addCollections() {
 	if !r.p.Collections {
 		return
 	}
-	r.collections = newCollectionWorkload(r.env, r.model)
+	r.collections = newCollectionWorkload(r.env, r.model, r.scripts)
 	r.pages = &pageChecker{
 		pageTracker: newPageTracker(r.env, r.model, r.collections), values: map[kv.Head][]byte{}, holders: map[tree.ID]treeHolder{},
 	}

@@ -36,6 +36,9 @@ func (cw *collectionWorkload) handleReply(rp *step.Reply, b []byte) bool {
 	case rp.Code == step.ReplyFault:
 		c.reply = rp.Fault.Prefix()
 		c.refuse(cw.clock)
+	case isScriptRefusal(rp):
+		c.reply = "stopped"
+		c.refuse(cw.clock)
 	case r.Kind == command.Error && r.Text == pages.ErrPageLost:
 		cw.recordLostPage(c)
 	case c.form == asBlocking && r.Kind == command.NilArray:

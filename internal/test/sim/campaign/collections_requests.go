@@ -8,6 +8,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/frontend/resp"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -22,14 +23,14 @@ type requestForm uint8
 const (
 	asCommand     requestForm = iota // the only statement
 	asTransaction                    // MULTI and EXEC
-	asScript                         // all in the first statement's database
+	asScript                         // a script in Lua, all in the first statement's database
 	asBlocking                       // the only statement, which may wait
+	asProgram                        // a script in Go
 )
 
-// buildInput returns the input that a client's session would make of a call. first is the history's first
-// database.
-func buildInput(c *oracle.CollectionCall, form requestForm, first kv.DB) step.Input {
-	s := &c.Statements[0]
+// buildInput returns the input that a client's session would make of a call.
+func (cw *collectionWorkload) buildInput(c *collectionCall) step.Input {
+	s, form, first := &c.Statements[0], c.form, c.history.db
 	in := step.Input{Kind: step.InRequest, Op: step.OpMultiKey, DB: first + kv.DB(s.DB)}
 	switch {
 	case form == asScript:
@@ -40,19 +41,29 @@ func buildInput(c *oracle.CollectionCall, form requestForm, first kv.DB) step.In
 		}
 		in.Statements = []step.Statement{{Script: call}}
 		return in
+	case form == asProgram:
+		in.Statements = []step.Statement{cw.newProgram(c, c.Statements, command.List)}
+		return in
 	case form == asTransaction:
 		in.Op, in.Watched = step.OpExec, c.Watched
 	case form == asBlocking:
 		in.Op = step.OpBlocking
 	case s.Argv[0] == "flushdb":
-		in.Op = step.OpFlush
+		in.Op, in.Gated = step.OpFlush, cw.drawsScripted()
+		return in
+	case s.Argv[0] == "swapdb":
+		in.Op, in.N = step.OpSwap, int64(first+1)
 		return in
 	case s.Argv[0] == "dump":
 		in.Op, in.Cmd, in.Key = step.OpCommand, command.TakeSnapshot, []byte(s.Argv[1])
 		return in
 	}
 	for i := range c.Statements {
-		in.Statements = append(in.Statements, parseStatement(&c.Statements[i], first))
+		if s := &c.Statements[i]; needsProgram(s) || form == asTransaction && cw.drawsScripted() {
+			in.Statements = append(in.Statements, cw.newProgram(c, c.Statements[i:i+1], command.One))
+		} else {
+			in.Statements = append(in.Statements, parseStatement(s, first))
+		}
 	}
 	if p := &in.Statements[0]; form == asCommand && p.Cmd.Run != nil && !p.Cmd.NamesKey && len(p.Keys) == 1 {
 		a := &p.Args[0]
@@ -62,8 +73,8 @@ func buildInput(c *oracle.CollectionCall, form requestForm, first kv.DB) step.In
 	return in
 }
 
-// realArguments translates statements on streams, and adds the destination to MOVE, which in the model is
-// always the other database.
+// realArguments translates statements on streams and large strings, and adds the destination to MOVE, which in
+// the model is always the other database.
 func realArguments(s *oracle.Statement, first kv.DB) []string {
 	if argv := streamArguments(s); argv != nil {
 		return argv
@@ -71,7 +82,17 @@ func realArguments(s *oracle.Statement, first kv.DB) []string {
 	if s.Argv[0] == "move" {
 		return append(slices.Clip(s.Argv), fmt.Sprint(int(first)+1-s.DB))
 	}
+	if s.Argv[0] == "set" {
+		return []string{"set", s.Argv[1], strings.Replace(s.Argv[2], largeMark, largePadding, 1)}
+	}
 	return s.Argv
+}
+
+func lookUpCommand(s *oracle.Statement, first kv.DB) (cmd *command.Command, argv [][]byte) {
+	for _, word := range realArguments(s, first) {
+		argv = append(argv, []byte(word))
+	}
+	return command.Of(spec.Lookup(argv)), argv
 }
 
 func parseStatement(s *oracle.Statement, first kv.DB) step.Statement {
@@ -79,17 +100,8 @@ func parseStatement(s *oracle.Statement, first kv.DB) step.Statement {
 	if s.Argv[0] == "flushdb" {
 		return step.Statement{DB: db}
 	}
-	var argv [][]byte
-	for _, word := range realArguments(s, first) {
-		argv = append(argv, []byte(word))
-	}
-	at := slices.IndexFunc(command.Table, func(c *command.Command) bool {
-		return c.Name == string(argv[0]) || c.Name == string(argv[0])+"|"+string(argv[1])
-	})
-	if at < 0 {
-		panic("campaign: no command " + s.Argv[0])
-	}
-	cmd, a := command.Table[at], command.Args{}
+	var a command.Args
+	cmd, argv := lookUpCommand(s, first)
 	if text := cmd.ParseArgs(argv, &a, collectionDatabases); text != "" {
 		panic(fmt.Sprintf("campaign: %q: %s", s.Argv, text))
 	}
@@ -102,7 +114,7 @@ func parseStatement(s *oracle.Statement, first kv.DB) step.Statement {
 
 // decodeAnswers returns the answer to each statement of a call.
 func decodeAnswers(c *oracle.CollectionCall, form requestForm, r command.Reply) []string {
-	if form != asTransaction && form != asScript || r.Kind != command.Array {
+	if form != asTransaction && form != asScript && form != asProgram || r.Kind != command.Array {
 		return []string{c.Statements[0].Answer(appendWords(nil, &r))}
 	}
 	answers := []string{}
@@ -132,6 +144,8 @@ func appendWords(words []string, r *command.Reply) []string {
 		text = strconv.FormatInt(r.N, 10)
 	case r.Kind == command.Error:
 		text, _, _ = strings.Cut(text, " ")
+	case strings.HasSuffix(text, largePadding):
+		text = strings.TrimSuffix(text, largePadding) + largeMark
 	}
 	return append(words, text)
 }

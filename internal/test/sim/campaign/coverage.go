@@ -126,6 +126,11 @@ const (
 	statePageLost
 	stateStreamed
 	stateHistoryCut
+	stateScriptKilled
+	stateScriptTimedOut
+	stateScriptBusy
+	stateOverBudget
+	stateNoTxnMemory
 	states
 )
 
@@ -242,6 +247,11 @@ var StateNames = [states]string{
 	stateStreamed:            "a collection reply was streamed from a snapshot",
 	statePageLost:            "a command needed a page that a fault had destroyed",
 	stateHistoryCut:          "a collection history was checked only up to a fault that may have lost a write",
+	stateScriptKilled:        "a script was killed",
+	stateScriptTimedOut:      "a script was stopped at its time limit",
+	stateScriptBusy:          "a request was refused because of a busy script",
+	stateOverBudget:          "a transaction was refused as larger than the memory budget",
+	stateNoTxnMemory:         "a transaction was refused because others held the memory budget",
 	stateHot:                 "a read was served from the hot key cache",
 }
 

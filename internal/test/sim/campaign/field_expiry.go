@@ -30,16 +30,6 @@ func (p *Params) drawPurgeTimers() {
 	}
 }
 
-// hasNoCollectionKey reports whether no key of the collection workload belongs to a partition.
-func hasNoCollectionKey(db kv.DB, p kv.Partition) bool {
-	for n := range oracle.CollectionKeys {
-		if kv.HashKey(db, []byte(oracle.CollectionKey(n))).Partition() == p {
-			return false
-		}
-	}
-	return true
-}
-
 // expiringKey is the key of the scenarios, whose field "soon" expires while "stays" does not.
 var expiringKey = oracle.CollectionKey(2)
 
@@ -152,7 +142,7 @@ func (pc *pageChecker) checkFieldsPurged(hl *healer) {
 	}
 	pc.await(hl, "an expired field is still stored", func() bool {
 		return !slices.ContainsFunc(pc.workload.histories, func(h *collectionHistory) bool {
-			return !h.pagesLost && slices.ContainsFunc(h.keys, hasExpiredField)
+			return !h.pagesLost && slices.ContainsFunc(h.usedKeys, hasExpiredField)
 		})
 	})
 }

@@ -14,6 +14,7 @@ type healer struct {
 	multiKey   *multiKeyWorkload
 	clients    *clientWorkload
 	invariants *invariantChecker
+	scripts    *scriptChecker
 	timed      *timedFaults
 	router     *routerInjector
 	splitBrain *splitBrainInjector
@@ -72,6 +73,9 @@ func (hl *healer) awaitConvergence() {
 		} else {
 			hl.router.restartIfFenced()
 		}
+		if hl.p.Config.ScriptMillis == 0 {
+			hl.scripts.killEndless()
+		}
 		hl.w.Pass(100)
 		hl.startServers() // one may have been about to exit
 		hl.redial()
@@ -83,6 +87,7 @@ func (hl *healer) awaitConvergence() {
 		case !hl.isQuiescent():
 		case !hl.w.Router.Slow():
 			hl.invariants.checkVerifiedAt(hl.internals().Vitals().VerifiedAt)
+			hl.scripts.checkReleased()
 			return
 		default:
 			limit = convergeMillis + hl.p.Config.SlowLongestMillis()

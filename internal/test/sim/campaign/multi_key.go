@@ -21,6 +21,7 @@ import (
 // starts a new history with the same keys in other databases.
 type multiKeyWorkload struct {
 	*env
+	scripts *scriptChecker
 
 	generator   commandGenerator
 	histories   []*oracle.MultiKeyHistory
@@ -32,9 +33,10 @@ type multiKeyWorkload struct {
 	uncheckable bool // data may legitimately have been lost, so the histories cannot be checked
 }
 
-func newMultiKeyWorkload(e *env) *multiKeyWorkload {
+func newMultiKeyWorkload(e *env, scripts *scriptChecker) *multiKeyWorkload {
 	mk := &multiKeyWorkload{
 		env:         e,
+		scripts:     scripts,
 		generator:   commandGenerator{rng: rand.New(rand.NewPCG(e.p.Seed, 77))},
 		pending:     map[uint64]*multiKeyCall{},
 		uncheckable: e.p.Config.Durability != wire.DurabilityAlways,
@@ -131,6 +133,7 @@ func (mk *multiKeyWorkload) sendRequest(to *oracle.MultiKeyHistory, client int, 
 	mk.clients[client].pending++
 	mk.clients[client].router = mk.w.Router
 	mk.tracef("client %d of the joint keys: %s", client, c)
+	mk.scripts.track(mk.w.Router, &c.In)
 	mk.w.Router.Request(c.In)
 }
 
@@ -143,7 +146,7 @@ func (mk *multiKeyWorkload) handleReply(rp *step.Reply, b []byte) bool {
 	delete(mk.pending, rp.Tag)
 	mk.clock++
 	switch mk.clients[c.client].pending--; {
-	case rp.Code != step.ReplyFault:
+	case rp.Code != step.ReplyFault && !isScriptRefusal(rp):
 		c.Ended, c.Answer = mk.clock, oracle.FormatReply(rp, b)
 	case rp.Fault == fault.Unknown:
 		c.Unknown = true

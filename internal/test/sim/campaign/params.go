@@ -27,6 +27,8 @@ type Params struct {
 	RotateDurability     bool            // each router start uses the next durability mode
 	AlwaysAdopt          bool            // every router start has adoption enabled
 	Collections          bool            // the run has the collection workload
+	Scripts              bool            // that workload has long scripts, kills and listings
+	BusyMillis           int64           // see step.Effects
 	ListsAllPartitions   bool            // the garbage collector of pages lists empty partitions too
 	Full                 bool            // the store is over its data limit, with eviction off
 }

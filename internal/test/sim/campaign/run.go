@@ -67,6 +67,7 @@ type run struct {
 	// Checkers.
 	invariants  *invariantChecker
 	liveness    *livenessChecker
+	scripts     *scriptChecker
 	expiry      *expiryChecker
 	durability  *durabilityChecker
 	allowedLoss *lossAllowance
@@ -132,8 +133,9 @@ func newRun(p *Plan, trace bool) *run {
 	r.model = newReplicaModel(e)
 	r.liveness = newLivenessChecker(e, r.calls)
 	r.expiry = &expiryChecker{env: e, calls: r.calls}
-	r.multiKey = newMultiKeyWorkload(e)
-	r.clients = newClientWorkload(e, r.calls, r.model, r.liveness, r.expiry, r.multiKey)
+	r.scripts = &scriptChecker{env: e, kills: map[uint64]bool{}}
+	r.multiKey = newMultiKeyWorkload(e, r.scripts)
+	r.clients = newClientWorkload(e, r.calls, r.model, r.liveness, r.expiry, r.multiKey, r.scripts)
 	r.durability = &durabilityChecker{env: e, calls: r.calls, model: r.model}
 	r.allowedLoss = newLossAllowance(e, r.calls, r.model, r.multiKey, r.durability)
 	r.invariants = newInvariantChecker(e, r.calls, r.liveness, r.expiry, r.multiKey, r.durability)
@@ -153,7 +155,7 @@ func newRun(p *Plan, trace bool) *run {
 	r.rebalance = &rebalancer{env: e, calls: r.calls, model: r.model, servers: r.servers}
 	r.healer = &healer{
 		env: e, calls: r.calls, model: r.model, multiKey: r.multiKey, clients: r.clients,
-		invariants: r.invariants, timed: r.timed, router: r.router, splitBrain: r.splitBrain,
+		invariants: r.invariants, timed: r.timed, router: r.router, splitBrain: r.splitBrain, scripts: r.scripts,
 	}
 	r.final = &finalChecker{env: e, calls: r.calls, model: r.model, allowedLoss: r.allowedLoss}
 	for i := range r.clients.connIDs {
@@ -166,7 +168,7 @@ func newRun(p *Plan, trace bool) *run {
 
 // configureWorld applies the plan's settings to the world, and subscribes the components to its events.
 func (r *run) configureWorld() {
-	r.w.Config.Adopt = r.p.AlwaysAdopt
+	r.w.Config.Adopt, r.w.BusyMillis = r.p.AlwaysAdopt, r.p.BusyMillis
 	if r.p.Full {
 		r.w.Limit = step.Limit{Bytes: 1, Policy: wire.NoEviction}
 	}

@@ -33,7 +33,12 @@ func (r *run) runCollections(s *Step) {
 	rng := cw.reseed(s)
 	r.pages.checkNamedPages()
 	cw.continueSnapshots()
+	if r.p.Scripts && rng.IntN(8) == 0 {
+		r.scripts.killEndless()
+	}
 	switch {
+	case r.p.Scripts && rng.IntN(25) == 0:
+		cw.raceScripts()
 	case r.group == nil && rng.IntN(collectionScenarioOneIn) == 0:
 		r.injectRandom(targetCollections, collectionScenarios, &Step{Which: rng.Uint32(), Roll: rng.Uint32(), Key: s.Key})
 	case rng.IntN(100) == 0:

@@ -142,7 +142,7 @@ func (s *Statement) Answer(words []string) string {
 		name, prefix, words = words[0], words[0]+" ", words[1:]
 	}
 	switch {
-	case name == "smembers", name == "set":
+	case name == "smembers", name == "set", s.Lists():
 		slices.Sort(words)
 	case (name == "hgetall" || name == "hash" || name == "zset") && len(words)%2 == 0:
 		var pairs []member

@@ -11,14 +11,21 @@ import (
 
 // The model of the collection commands shares no code with the store. Its values are plain slices.
 
-// A collection history has CollectionKeys keys in each of two databases.
+// A collection history has DatabaseKeys keys in each of two databases. The first CollectionKeys may have any
+// type and a TTL. The others are counters, for scripts that need many keys.
 const (
 	CollectionKeys = 3
-	modelKeys      = 2 * CollectionKeys
+	Counters       = 13
+	DatabaseKeys   = CollectionKeys + Counters
+	modelKeys      = 2 * DatabaseKeys
 )
 
 // CollectionKey returns the name of key n.
-func CollectionKey(n int) string { return "c" + strconv.Itoa(n) }
+func CollectionKey(n int) string { return "c" + keyDigits[n:n+1] }
+
+const keyDigits = "0123456789abcdef"
+
+func keyNumber(name string) int { return strings.IndexByte(keyDigits, name[1]) }
 
 // Statement is a command of a collection history.
 type Statement struct {
@@ -27,7 +34,7 @@ type Statement struct {
 }
 
 // key returns the index in the model of the key that argument i names.
-func (s *Statement) key(i int) int { return s.DB*CollectionKeys + int(s.Argv[i][1]-'0') }
+func (s *Statement) key(i int) int { return s.DB*DatabaseKeys + keyNumber(s.Argv[i]) }
 
 func (s *Statement) number(i int) int {
 	n, _ := strconv.Atoi(s.Argv[i])
@@ -35,17 +42,21 @@ func (s *Statement) number(i int) int {
 }
 
 // Keys returns the bit set of the keys that the statement uses.
-func (s *Statement) Keys() (set uint8) {
+func (s *Statement) Keys() (set KeySet) {
 	for i, word := range s.Argv {
 		if len(word) == 2 && word[0] == 'c' {
 			set |= 1 << s.key(i)
 		}
 	}
 	switch s.Argv[0] {
-	case "flushdb":
-		return (1<<CollectionKeys - 1) << (s.DB * CollectionKeys)
+	case "flushdb", "keys", "scan", "dbsize":
+		return firstDatabase << (s.DB * DatabaseKeys)
+	case "swapdb":
+		return firstDatabase | firstDatabase.Swapped()
+	case "walk":
+		return firstCounters << (s.DB * DatabaseKeys)
 	case "move":
-		return set | 1<<((s.key(1)+CollectionKeys)%modelKeys)
+		return set | set.Swapped()
 	}
 	return set
 }
@@ -54,7 +65,8 @@ func (s *Statement) Keys() (set uint8) {
 func (s *Statement) Writes() bool {
 	switch s.Argv[0] {
 	case "lrange", "llen", "lindex", "hget", "hgetall", "hlen", "smembers", "sismember", "scard", "zrange", "zscore",
-		"hpttl", "zcard", "type", "watch", "dump", "xlen", "xrange", "xafter", "xpending":
+		"hpttl", "zcard", "type", "watch", "dump", "xlen", "xrange", "xafter", "xpending",
+		"get", "keys", "scan", "dbsize", "work", "hold", "spin":
 		return false
 	}
 	return true
@@ -93,7 +105,7 @@ func (ks *keyspace) String() string {
 	var b strings.Builder
 	for i, v := range ks {
 		if v != nil {
-			fmt.Fprintf(&b, "%d:%s %s %s\n", i/CollectionKeys, CollectionKey(i%CollectionKeys), v.kind, join(v.members))
+			fmt.Fprintf(&b, "%d:%s %s %s\n", i/DatabaseKeys, CollectionKey(i%DatabaseKeys), v.kind, join(v.members))
 		}
 	}
 	return b.String()
@@ -150,6 +162,9 @@ var kindByPrefix = map[byte]string{'l': "list", 'r': "list", 'h': "hash", 's': "
 
 // apply runs a statement at some time from low to high, and returns its reply.
 func (ks *keyspace) apply(s *Statement, low, high int64) string {
+	if reply, known := ks.applyScripted(s); known {
+		return reply
+	}
 	if reply, known := ks.applyGeneric(s, low, high); known {
 		return reply
 	}
@@ -199,7 +214,10 @@ func sortMembers(kind string, members []member) {
 func (ks *keyspace) applyGeneric(s *Statement, low, high int64) (reply string, known bool) {
 	switch s.Argv[0] {
 	case "flushdb":
-		clear(ks[s.DB*CollectionKeys:][:CollectionKeys])
+		clear(ks[s.DB*DatabaseKeys:][:DatabaseKeys])
+		return replyOK, true
+	case "swapdb":
+		*ks = keyspace(slices.Concat(ks[DatabaseKeys:], ks[:DatabaseKeys]))
 		return replyOK, true
 	case "watch":
 		return replyOK, true
@@ -234,7 +252,7 @@ func (ks *keyspace) applyGeneric(s *Statement, low, high int64) (reply string, k
 	case name == "copy": // with REPLACE
 		ks[s.key(2)] = v
 	case name == "move":
-		to := (key + CollectionKeys) % modelKeys
+		to := (key + DatabaseKeys) % modelKeys
 		if ks[to] != nil {
 			return "0", true
 		}

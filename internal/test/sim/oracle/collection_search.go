@@ -36,7 +36,7 @@ func (c *CollectionCall) Writes() bool {
 	return slices.ContainsFunc(c.Statements, func(s Statement) bool { return s.Writes() })
 }
 
-func (c *CollectionCall) keys() (set uint8) {
+func (c *CollectionCall) keys() (set KeySet) {
 	for i := range c.Statements {
 		set |= c.Statements[i].Keys()
 	}
@@ -148,7 +148,7 @@ func (h *CollectionHistory) excusesAbort(c *CollectionCall) bool {
 }
 
 // watchState is a client's WATCH. Each field is a bit set of keys.
-type watchState struct{ keys, written, changed uint8 }
+type watchState struct{ keys, written, changed KeySet }
 
 type modelState struct {
 	keys    keyspace
@@ -164,7 +164,7 @@ type searchPlace struct {
 
 type searchCall struct {
 	*CollectionCall
-	keys    uint8
+	keys    KeySet
 	after   int  // index of the call that must precede it, or -1
 	excused bool // see excusesAbort
 }
@@ -222,10 +222,13 @@ func (s *collectionSearch) searchFrom(state *modelState, left int) bool {
 // it.
 func (s *collectionSearch) tryCall(state *modelState, c *searchCall, left int) bool {
 	keys := c.keys
+	if c.Statements[0].Argv[0] == "swapdb" {
+		keys = 0 // it reads none
+	}
 	if c.Watched {
 		keys |= state.watches[c.Client].keys
 	}
-	var may, must uint8
+	var may, must KeySet
 	for k, v := range state.keys {
 		switch {
 		case keys>>k&1 == 0 || v == nil || v.minExpiry == 0:
@@ -238,7 +241,7 @@ func (s *collectionSearch) tryCall(state *modelState, c *searchCall, left int) b
 	if !c.Unknown {
 		left--
 	}
-	for some := uint8(0); ; some = (some - may) & may { // all subsets of may
+	for some := KeySet(0); ; some = (some - may) & may { // all subsets of may
 		next := *state
 		next.expire(must | some)
 		if next.expireFields(c, keys, func(next *modelState) bool {
@@ -253,7 +256,7 @@ func (s *collectionSearch) tryCall(state *modelState, c *searchCall, left int) b
 	}
 }
 
-func (m *modelState) expire(keys uint8) {
+func (m *modelState) expire(keys KeySet) {
 	for k := range m.keys {
 		if keys>>k&1 == 1 {
 			m.keys[k] = nil
@@ -263,7 +266,7 @@ func (m *modelState) expire(keys uint8) {
 }
 
 // touch records in all watches that write commands ran on some keys, and changed some.
-func (m *modelState) touch(written, changed uint8) {
+func (m *modelState) touch(written, changed KeySet) {
 	for i := range m.watches {
 		w := &m.watches[i]
 		w.written |= written & w.keys
@@ -282,6 +285,9 @@ func (m *modelState) run(c *searchCall) bool {
 			return false
 		}
 	}
+	if c.Endless() {
+		return false
+	}
 	for i := range c.Statements {
 		s, before := &c.Statements[i], m.keys
 		if reply := m.keys.apply(s, c.Low, c.High); !c.Unknown && (i >= len(c.Answers) || withoutWindows(reply) != c.Answers[i]) {
@@ -291,7 +297,7 @@ func (m *modelState) run(c *searchCall) bool {
 			m.watches[c.Client] = watchState{keys: s.Keys()}
 		}
 		if s.Writes() {
-			changed := uint8(0)
+			changed := KeySet(0)
 			for k := range before {
 				if before[k] != m.keys[k] && (before[k] == nil || !s.changesOnlyGroups()) {
 					changed |= 1 << k

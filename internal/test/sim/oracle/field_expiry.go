@@ -125,7 +125,7 @@ func normalizeFields(command string, words []string) []string {
 
 // expireFields calls try with each state in which some fields of the keys have expired before c, until it
 // returns true. The fields that one command has given a TTL expire together.
-func (m *modelState) expireFields(c *searchCall, keys uint8, try func(*modelState) bool) bool {
+func (m *modelState) expireFields(c *searchCall, keys KeySet, try func(*modelState) bool) bool {
 	for k, v := range m.keys {
 		if keys>>k&1 == 0 || v == nil || v.kind != "hash" {
 			continue

@@ -141,7 +141,7 @@ func fieldEnd(a *Args) int64 { return a.N }
 
 func bitField(r *Record, a *Args, e *Env) Reply {
 	if a.N > e.MaxValue {
-		return errorReply(ErrBitOffset)
+		return errorReply(ErrBitOffset + maxValueAdvice)
 	}
 	var seen Reply
 	if r.Type != kv.TypeString {

@@ -66,7 +66,7 @@ func setBitEnd(a *Args) int64 { return a.N>>3 + 1 }
 func setBit(r *Record, a *Args, e *Env) Reply {
 	end := setBitEnd(a)
 	if end > e.MaxValue {
-		return errorReply(ErrBitOffset)
+		return errorReply(ErrBitOffset + maxValueAdvice)
 	}
 	old := bitAt(r.Value, a.N)
 	if old != a.M || int(end) > len(r.Value) {

@@ -50,7 +50,7 @@ func lcsOf(x, y []byte, a *Args, e *Env) Reply {
 		return errorReply(a.DeferredError)
 	}
 	if int64(len(x)+1)*int64(len(y)+1)*4 > e.MaxValue {
-		return errorReply("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len")
+		return errorReply("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len" + maxValueAdvice)
 	}
 	e.Cost += int64(len(x)) * int64(len(y)) / 32
 	t := newLCSTable(x, y)

@@ -194,7 +194,10 @@ func setRange(r *Record, a *Args, e *Env) Reply {
 		return intReply(int64(len(r.Value)))
 	}
 	end := setRangeEnd(a)
-	if a.N > e.MaxValue || end > e.MaxValue {
+	if a.N > maxRedisString || end > maxRedisString {
+		return errorReply(errBeyondRedis)
+	}
+	if end > e.MaxValue {
 		return errorReply(ErrTooLong)
 	}
 	b := r.growValue(int(end))

@@ -415,7 +415,9 @@ func TestClientReplies(t *testing.T) {
 func TestServerReplies(t *testing.T) {
 	r := newRig(nil)
 	runExchanges(t, r, []exchange{
-		{"SlaveOf no one", "-ERR SLAVEOF is not supported: the store has its own replication; dsctl backup exports its data"},
+		{"SlaveOf no one", "+OK"},
+		{"SlaveOf host 1", "-ERR SLAVEOF is not supported: the store has its own replication; dsctl copy imports the data of a Redis"},
+		{"EXEC x", "-EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command"},
 		{"MODULE LOAD x", "-ERR MODULE LOAD is not supported: the store can't load modules"},
 		{`EVAL "return redis.pcall('module', 'load')" 0`, "-ERR MODULE LOAD is not supported: the store can't load modules"},
 		{"JSON.GET a", "-ERR unknown command 'JSON.GET', with args beginning with: 'a'"},

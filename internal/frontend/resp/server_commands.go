@@ -41,6 +41,18 @@ func replyOK(c *call) { c.ok() }
 
 func replyEmptyArray(c *call) { c.reply(appendArray(c.buffer(), 0)) }
 
+// replicaOf implements REPLICAOF and SLAVEOF. Tools send NO ONE to make sure that a server is a master.
+func replicaOf(c *call) {
+	switch {
+	case c.client.cluster != nil:
+		c.fail("ERR REPLICAOF not allowed in cluster mode.")
+	case command.EqualFold(c.argv[1], "no") && command.EqualFold(c.argv[2], "one"):
+		c.ok()
+	default:
+		c.fail("ERR " + strings.ToUpper(c.cmd.name) + " is not supported: the store has its own replication; dsctl copy imports the data of a Redis")
+	}
+}
+
 // lastSave replies with the current time, because every acknowledged write is already saved.
 func (h *serverHandler) lastSave(c *call) {
 	c.reply(appendInt(c.buffer(), h.host.Now()/1000))

@@ -47,6 +47,8 @@ func adminCommands() []commandSpec {
 		{name: "module"},
 		{name: "module|help", run: stateless(subcommandHelp)},
 		{name: "module|list", differs: "always empty.", run: stateless(replyEmptyArray)},
+		{name: "replicaof", differs: "accepts only `NO ONE`, which does nothing.", run: stateless(replicaOf)},
+		{name: "slaveof", differs: "accepts only `NO ONE`, which does nothing.", run: stateless(replicaOf)},
 		{name: "role", run: clusterFamily.run((*clusterHandler).role)},
 		{name: "lastsave", differs: "returns the current time. It is not the time of a backup.", run: serverFamily.run((*serverHandler).lastSave)},
 		{name: "lolwut", differs: "returns only the version.", run: fixedText("Redis ver. " + ServerVersion + "\n")},

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 // This file translates the commands of a replication stream into operations. It does no I/O.
@@ -98,16 +100,15 @@ func (t translator) translate(words []string) []operation {
 	return []operation{t.onKey(modifies, words...)}
 }
 
-// keyOnlyCommands are the write commands that can have a key as their only argument.
-var keyOnlyCommands = strings.Fields("DEL UNLINK GETDEL INCR DECR PERSIST LPOP RPOP ZPOPMIN ZPOPMAX PFADD PFCOUNT PFMERGE")
-
 // mayBeRenamedFlush reports whether a command has the arguments of a flush. With rename-command, the stream
 // has the new name.
 func mayBeRenamedFlush(name string, args []string) bool {
 	if len(args) != 1 {
 		return len(args) == 0
 	}
-	return (strings.EqualFold(args[0], "SYNC") || strings.EqualFold(args[0], "ASYNC")) && !slices.Contains(keyOnlyCommands, name)
+	row := spec.Named(strings.ToLower(name))
+	takesKey := row != nil && row.Writes() && row.HasKeys() && row.AcceptsArgCount(2)
+	return (strings.EqualFold(args[0], "SYNC") || strings.EqualFold(args[0], "ASYNC")) && !takesKey
 }
 
 // expiryOptions has, for each command that takes an expiry, the option of SET with the same unit.
@@ -252,43 +253,40 @@ func (t translator) locateKeys(words []string) operation {
 		}
 		o.words = []string{"COPY", words[1], to.key, "DB", strconv.Itoa(to.db), "REPLACE"}
 		o.effect, o.reads, o.writes = replaces, o.writes, []keyRef{to}
-	case "LMOVE", "BLMOVE", "RPOPLPUSH", "BRPOPLPUSH", "SMOVE":
-		o.writes = t.refs(words[1:3]...)
-	case "PFCOUNT":
-		o.writes = t.refs(words[1:]...)
-	case "PFMERGE":
-		o.reads = t.refs(words[2:]...)
-	case "XGROUP", "PFDEBUG":
+	case "PFDEBUG": // the table lacks it
 		o.writes = t.refs(words[2])
-	case "DS": // DS XLOAD
-		o.writes = t.refs(words[2])
-	case "SUNIONSTORE", "SINTERSTORE", "SDIFFSTORE":
-		o.effect, o.reads = replaces, t.refs(words[2:]...)
-	case "ZUNIONSTORE", "ZINTERSTORE", "ZDIFFSTORE":
-		o.effect, o.reads = replaces, t.refs(words[3:][:max(0, min(toInt(words[2]), int64(len(words)-3)))]...)
-	case "ZRANGESTORE", "GEOSEARCHSTORE":
-		o.effect, o.reads = replaces, t.refs(words[2])
-	case "BITOP":
-		o.effect, o.writes, o.reads = replaces, t.refs(words[2]), t.refs(words[3:]...)
-	case "SORT", "GEORADIUS", "GEORADIUSBYMEMBER":
-		o.effect, o.reads, o.writes = replaces, o.writes, t.refs(destinationOf(words))
-		o.uncertain = words[0] == "SORT" && slices.ContainsFunc(words[2:], func(w string) bool { return strings.Contains(w, "*") })
+	case "SINTERSTORE": // Redis 7.0 describes its destination as modified
+		t.lookUpKeys(&o)
+		o.effect = replaces
+	default:
+		t.lookUpKeys(&o)
 	}
 	return o
 }
 
-// destinationOf returns the argument of the last option STORE or STOREDIST.
-func destinationOf(words []string) (key string) {
-	for i := map[string]int{"SORT": 2, "GEORADIUS": 6, "GEORADIUSBYMEMBER": 5}[words[0]]; i+1 < len(words); i++ {
-		switch strings.ToUpper(words[i]) {
-		case "STORE", "STOREDIST":
-			key = words[i+1]
-			i++
-		case "BY", "GET":
-			i++
+// lookUpKeys sets the keys and the effect of an operation from the command table. It leaves an unknown or
+// malformed command as it is.
+func (t translator) lookUpKeys(o *operation) {
+	argv := make([][]byte, len(o.words))
+	for i, word := range o.words {
+		argv[i] = []byte(word[:min(len(word), spec.MaxName)]) // only names, options and counts matter
+	}
+	row := spec.Lookup(argv)
+	if row == nil || !row.AcceptsArgCount(len(argv)) {
+		return
+	}
+	var reads, writes []keyRef
+	for i, flags := range row.KeyFlags(argv) {
+		if key := (keyRef{t.db, o.words[i]}); strings.HasPrefix(flags, "RO") {
+			reads = append(reads, key)
+		} else if writes = append(writes, key); strings.HasPrefix(flags, "OW") {
+			o.effect = replaces
 		}
 	}
-	return key
+	if len(writes) > 0 {
+		o.reads, o.writes = reads, writes
+	}
+	o.uncertain = row.Is(spec.Sorts) && slices.ContainsFunc(o.words[2:], func(w string) bool { return strings.Contains(w, "*") })
 }
 
 // stringCommands are the operations that never make a key anything but a string.

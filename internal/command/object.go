@@ -32,6 +32,19 @@ const maxEmbstrLength = 44
 // maxListpackBytes is the size up to which Redis keeps a list as one listpack.
 const maxListpackBytes = 8 << 10
 
+// EncodingLimits are the settings of Redis that OBJECT ENCODING and approximate trimming follow.
+var EncodingLimits = []struct {
+	Name  string
+	Value int
+}{
+	{"hash-max-listpack-entries", maxListpackFields}, {"hash-max-listpack-value", maxListpackValue},
+	{"list-max-listpack-size", -2}, // Redis' code for maxListpackBytes
+	{"set-max-intset-entries", maxIntsetEntries},
+	{"set-max-listpack-entries", maxListpackEntries}, {"set-max-listpack-value", maxListpackValue},
+	{"stream-node-max-entries", blockEntries},
+	{"zset-max-listpack-entries", maxListpackEntries}, {"zset-max-listpack-value", maxListpackValue},
+}
+
 // collectionEncoding returns the encoding that Redis 7.2 would choose for a collection.
 func collectionEncoding(t kv.Type, c *tree.Collection) string {
 	switch t {

@@ -31,6 +31,7 @@ type Call struct {
 	Host Host
 	// Effects holds the last run's changes outside the store, such as messages, for the caller to apply.
 	Effects []func()
+	failure string // the last run's reply, if it has finished with an error
 	// Monitored makes a run record its commands in Executed, for MONITOR.
 	Monitored bool
 	Executed  []ExecutedCommand
@@ -134,6 +135,9 @@ func (c *Call) Run(store command.Store) (reply command.Reply, rejection string) 
 		c.resetResults()
 		return command.Reply{}, r.limitError(limit)
 	}
+	if reply.Kind == command.Error {
+		c.failure = reply.Text + string(reply.Bytes)
+	}
 	reply.Hits, reply.Misses = r.hits, r.misses
 	return reply, ""
 }
@@ -159,7 +163,9 @@ func (r *execution) start() (lua.Value, *lua.Error) {
 }
 
 // resetResults discards the effects, commands, denials and statistics of the last run.
-func (c *Call) resetResults() { c.Effects, c.Executed, c.Denied, c.Counts = nil, nil, nil, Stats{} }
+func (c *Call) resetResults() {
+	c.Effects, c.Executed, c.Denied, c.Counts, c.failure = nil, nil, nil, Stats{}, ""
+}
 
 func (r *execution) limitError(limit lua.Limit) string {
 	if limit == lua.MeterLimit {

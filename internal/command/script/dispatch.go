@@ -102,3 +102,7 @@ func (r *execution) checkPermission(argv [][]byte) (valid, allowed bool) {
 	reason := rules.Admit(spec.Lookup(argv), argv).Reason
 	return reason != command.UnknownCommand && reason != command.WrongArity, reason != command.NoPermission
 }
+
+// FailedWith reports whether an error reply is the script's own, which leaves its changes in place. Any other
+// error means that the store has discarded the run, so Effects must not be applied.
+func (c *Call) FailedWith(text string) bool { return text == c.failure }

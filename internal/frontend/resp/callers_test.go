@@ -10,6 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/frontend/pubsub"
 	"github.com/distributedstorage/ds/internal/frontend/topology"
 	"github.com/distributedstorage/ds/internal/kv"
 )
@@ -220,4 +221,19 @@ func TestQueuedCommandsAreBounded(t *testing.T) {
 
 func TestSkippedCommandAbortsItsTransaction(t *testing.T) {
 	expect(t, newRig(lowLimits).transact("DEL k", "SET k "+strings.Repeat("v", kv.MaxKey+1)), "-"+errExecAbort)
+}
+
+func TestDiscardedScriptPublishesNothing(t *testing.T) {
+	for _, discarded := range []bool{false, true} {
+		r := newRig(nil)
+		r.host.broker.Subscribe(2, pubsub.Channel, "c")
+		in := r.s.Feed(encodeCommand("EVAL", "redis.call('publish', 'c', 'm') error('late')", "0"), nil)
+		reply, body := r.core.Execute(&in[0])
+		if discarded {
+			reply.Text = "ERR killed"
+		}
+		if r.s.Complete(&reply, body); (len(r.host.posted) == 0) != discarded {
+			t.Errorf("%d messages follow the reply %q", len(r.host.posted), reply.Text)
+		}
+	}
 }

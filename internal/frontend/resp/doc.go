@@ -8,7 +8,7 @@
 // A command passes through these types:
 //
 //   - inputBuffer and parser find it in the byte stream.
-//   - dispatcher looks it up in the command table (table_*.go), has prechecker validate it, and
+//   - dispatcher looks it up in the command table (package spec), has prechecker validate it, and
 //     runs it, queues it in a transaction, or makes it wait.
 //   - The handler of its family (handlers.go) executes it. A handler sees a call, its own state and
 //     the parts of the Host that it needs, but never the Session.
@@ -17,8 +17,9 @@
 //   - replyQueue keeps the replies in command order.
 //
 // To add a command that operates on keys, add it to package command; keyHandler runs all of those.
-// To add any other command, write a method on its family's handler and add a row to a table. The
-// row's render function builds a custom reply, and its exclusive flag holds back the client's later
-// commands for as long as the core takes to respond. A command that needs several rounds of
-// requests implements multiRoundCommand. A new family is a new field of handlers.
+// To add any other command, give it a row in package spec, and bind a method of its family's handler
+// to it in table_*.go. There, render builds a custom reply, exclusive holds back the client's later
+// commands until the core responds, and inMulti is required if the command sends requests. Unless the
+// row has the flag noscript, scripts call the same handler: see stepHost. A command that needs several
+// rounds of requests implements multiRoundCommand. A new family is a new field of handlers.
 package resp

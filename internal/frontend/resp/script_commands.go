@@ -39,7 +39,7 @@ func (h *scriptHandler) eval(c *call) {
 
 // renderEval applies the side effects of the script that has finished, and relays its result.
 func (h *scriptHandler) renderEval(b []byte, res response) []byte {
-	if !res.failed() {
+	if !res.failed() && (res.Code != command.Error || res.slot.script.FailedWith(res.Text+string(res.body))) {
 		if res.Hits+res.Misses == 0 {
 			h.tracking.untrackScriptKeys()
 		}

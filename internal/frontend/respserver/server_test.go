@@ -424,6 +424,7 @@ func TestSettings(t *testing.T) {
 	}
 	for name, want := range map[string]string{
 		"save": "", "appendonly": "yes", "databases": "16", "maxmemory": "1073741824", "maxmemory-policy": "volatile-lru", "timeout": "300",
+		"hash-max-listpack-entries": "512", "dbfilename": "",
 		"proto-max-bulk-len": "4194304", "requirepass": "", "maxclients": "100", "port": strconv.Itoa(s.port()),
 	} {
 		k.send("CONFIG GET " + name + "\r\n")

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/acl"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/frontend/pubsub"
@@ -88,6 +89,7 @@ func (t *settings) init(cfg *Config, us *users) {
 		{name: "daemonize", value: "no", fixed: "it is immutable"},
 		{name: "cluster-enabled", value: yesNo(cfg.Cluster != nil), fixed: "it is set by --cluster"},
 		{name: "databases", value: number(cfg.Limits.Databases), fixed: "it is stored in every data directory"},
+		{name: "dbfilename", fixed: always},
 		{name: "latency-monitor-threshold", value: "0", kind: settingInt, to: math.MaxInt64},
 		{name: "loglevel", value: cfg.LogLevel, fixed: "--log-level sets it"},
 		{name: "maxclients", value: number(cfg.MaxClients), kind: settingClients, from: 1, to: math.MaxUint32},
@@ -105,6 +107,10 @@ func (t *settings) init(cfg *Config, us *users) {
 		{name: "timeout", value: "0", kind: settingInt, to: math.MaxInt32},
 		{name: "tracking-table-max-keys", value: number(cfg.TrackedKeys), kind: settingInt, to: math.MaxInt64},
 	}
+	for _, l := range command.EncodingLimits {
+		t.mu.list = append(t.mu.list, setting{name: l.Name, value: number(l.Value), fixed: "the store has its own encodings"})
+	}
+	slices.SortFunc(t.mu.list, func(a, b setting) int { return strings.Compare(a.name, b.name) })
 	for i := range t.mu.list {
 		t.mu.list[i].initial = t.mu.list[i].value
 		t.applyLocked(&t.mu.list[i])

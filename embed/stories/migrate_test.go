@@ -52,6 +52,14 @@ func TestMigrateToRedis(t *testing.T) {
 		target.TTL(ctx, "list").Val() < 0, target.XLen(ctx, "stream").Val())
 	wantPrefix(t, got, "0 1h0m0s 20000 true 1")
 	wantPrefix(t, migrate(t, db, addr, "list", 0, 5000), "NOKEY")
+
+	tx := db.TxPipeline()
+	tx.MSet(ctx, "a", "1", "b", "2")
+	tx.Migrate(ctx, host, port, "a", 0, 5*time.Second)
+	tx.Migrate(ctx, host, port, "b", 0, 5*time.Second)
+	_, err := tx.Exec(ctx)
+	check(t, err)
+	wantPrefix(t, fmt.Sprint(db.DBSize(ctx).Val(), target.MGet(ctx, "a", "b").Val()), "0 [1 2]")
 }
 
 // A store that is its own target must not delete the key that it has just restored.

@@ -171,12 +171,13 @@ func getRange(r *Record, a *Args, _ *Env) Reply {
 		to = max(0, length+to)
 	}
 	to = min(to, length-1)
-	reply := r.replyValue()
-	reply.Kind = Bulk
-	if empty || from > to {
-		reply.Bytes = nil
-	} else {
-		reply.Bytes = reply.Bytes[from : to+1]
+	reply := r.lookedUp(Reply{Kind: Bulk})
+	switch {
+	case empty || from > to:
+	case r.ownsValue && to-from < length/2: // otherwise the next write would copy the whole value
+		reply.Bytes = append([]byte(nil), r.Value[from:to+1]...)
+	default:
+		reply.Bytes = r.replyValue().Bytes[from : to+1]
 	}
 	return reply
 }

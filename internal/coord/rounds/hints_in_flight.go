@@ -12,12 +12,12 @@ import (
 // readiness depend on this distinction.
 
 // A check visits every hint. With more than fewHints, it runs every inFlightCheckMillis instead of every
-// tick.
-const fewHints, inFlightCheckMillis = 256, 100
+// tick, and visits at most hintsPerMilli on average.
+const fewHints, inFlightCheckMillis, hintsPerMilli = 256, 100, 100
 
 // TickHintsInFlight calls CheckHintsInFlight if a check is due.
 func (c *Rounds) TickHintsInFlight() {
-	if c.Hints.Table.Len() <= fewHints || c.Time.MonoMillis-c.inFlightCheckedAt >= inFlightCheckMillis {
+	if n := c.Hints.Table.Len(); n <= fewHints || c.Time.MonoMillis-c.inFlightCheckedAt >= max(inFlightCheckMillis, int64(min(n, c.Work.Ops.Live)/hintsPerMilli)) {
 		c.CheckHintsInFlight()
 	}
 }

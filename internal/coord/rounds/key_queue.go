@@ -65,6 +65,7 @@ func (c *Rounds) Enqueue(r *Request) {
 			c.Work.Stalls.begin(r)
 		}
 		o.Pending.Push(r)
+		o.noteWaiters()
 		return
 	}
 	if c.serveFromCache(r) {
@@ -253,55 +254,3 @@ func (c *Rounds) startNextRound(o *Op) {
 	o.Reset()
 	c.beginRound(o)
 }
-
-// ActiveOp returns the key's current operation, or nil.
-func (c *Work) ActiveOp(db kv.DB, hash kv.Hash, key []byte) *Op {
-	for at := c.KeyQueues.bucketOf(hash).first; at != 0; {
-		o := c.Ops.Get(OpID(at - 1))
-		if o.Hash == hash && o.DB == db && string(o.Key) == string(key) {
-			return o
-		}
-		at = o.NextInBucket
-	}
-	return nil
-}
-
-// openKeyQueue registers o as its key's operation.
-func (c *Work) openKeyQueue(o *Op) {
-	slot := c.KeyQueues.bucketOf(o.Hash)
-	o.NextInBucket, slot.first = slot.first, int32(o.ID)+1
-	slot.invalidate(fingerprintOf(o.Hash))
-	c.KeyQueues.Live++
-}
-
-// closeKeyQueue unregisters and releases o. Its queue must be empty.
-func (c *Work) closeKeyQueue(o *Op) {
-	at := &c.KeyQueues.bucketOf(o.Hash).first
-	for *at != int32(o.ID)+1 {
-		at = &c.Ops.Get(OpID(*at - 1)).NextInBucket
-	}
-	*at = o.NextInBucket
-	c.KeyQueues.Live--
-	c.Ops.Release(o)
-}
-
-// KeyQueues maps keys to their current operations. It is a hash table, chained through Op.NextInBucket.
-type KeyQueues struct {
-	buckets [1 << 14]bucket
-	Live    int // keys that have an operation
-}
-
-// bucket is one slot of the hash table. The hot cache shares it.
-type bucket struct {
-	first  int32                // 1 + ID of the first operation; 0 if none
-	latest fingerprint          // of the most recently used key
-	hot    [hotWays]fingerprint // of the keys with valid HotCache entries; 0 if unused
-}
-
-func (s *KeyQueues) bucketIndex(h kv.Hash) int { return int(h % kv.Hash(len(s.buckets))) }
-
-func (s *KeyQueues) bucketOf(h kv.Hash) *bucket { return &s.buckets[s.bucketIndex(h)] }
-
-// Busy reports whether a key with this hash may have an operation. There are false positives, but no false
-// negatives.
-func (s *KeyQueues) Busy(h kv.Hash) bool { return s.bucketOf(h).first != 0 }

@@ -164,16 +164,18 @@ func (c *Txns) suspend(t *Txn, lead *Op) {
 	for _, h := range t.Keys {
 		h.Op = noOp
 	}
+	t.discardRun(len(t.Keys))
+	c.Work.setCharge(t, 0)
 	t.extensions, lead.pages, lead.Served.First.deferred = 0, pageWaits{}, true
 	c.Work.Stalls.addSuspended(lead)
 }
 
-// ResumeSuspended restarts the suspended transactions that wait for neither admission nor the database lock,
-// and reports whether there were any.
+// ResumeSuspended restarts the suspended transactions that need not wait for admission, memory or the database
+// lock, and reports whether there were any.
 func (c *Txns) ResumeSuspended() (some bool) {
 	for _, lead := range c.Work.Stalls.takeSuspended() {
 		r, passes, k := lead.Served.First, false, fault.OK
-		if !c.admission.Blocks(r) {
+		if m := &r.Txn.memory; !c.admission.Blocks(r) && (m.used() > m.limit || c.tryChargeUngranted(r.Txn)) {
 			passes, k = c.passDatabaseLock(r)
 		}
 		switch {

@@ -20,10 +20,6 @@ var killTexts = [...]string{
 	command.Function: "ERR Script killed by user with FUNCTION KILL... nothing was done",
 }
 
-// keysPerMilli lengthens the interval at which the queues of a busy script's keys are examined, so that this
-// takes a few percent of the time.
-const keysPerMilli = 1000
-
 // runsScript reports whether t has a client's script, and can still be stopped.
 func (t *Txn) runsScript() bool {
 	return t.scriptKind != command.Builtin && !t.Ran && t.Lead != noOp && !(t.running() && t.long.run.Failed())
@@ -54,12 +50,18 @@ func (c *Txns) FindLongScript(match func(kv.DB) bool) (found bool, k fault.Kind)
 	return found, k
 }
 
-// Kill stops the busy scripts of one kind, or if there is none, the long ones. It returns their number.
+// Kill stops the busy scripts of one kind, or if there is none, the long ones. It spares those that have
+// done little but wait for the others. It returns the number that it has stopped.
 func (c *Txns) Kill(kind command.ScriptKind) int {
 	victims := slices.DeleteFunc(slices.Clone(c.Work.Long.txns), func(t *Txn) bool { return !t.runsScript() || t.scriptKind != kind })
 	if slices.ContainsFunc(victims, func(t *Txn) bool { return c.busyFault(t) != fault.OK }) {
 		victims = slices.DeleteFunc(victims, func(t *Txn) bool { return c.busyFault(t) == fault.OK })
 	}
+	var longest int64
+	for _, t := range victims {
+		longest = max(longest, t.long.usedMicros)
+	}
+	victims = slices.DeleteFunc(victims, func(t *Txn) bool { return !t.computes() && t.long.usedMicros < longest/10 })
 	for _, t := range victims {
 		if t.runsScript() { // the end of another may have ended it
 			c.Event(step.Event{Kind: step.EventScriptKilled, N: c.Time.MonoMillis - t.long.startedAt})
@@ -81,17 +83,18 @@ func (c *Txns) Tick() {
 		}
 	}
 	for _, t := range slices.Clone(long.txns) {
-		if l, limit := t.long, c.Config.ScriptMillis; t.computes() && limit > 0 {
-			if l.usedMicros += 1000 * min(elapsed, now-l.startedAt) / max(1, sharing); l.usedMicros >= 1000*limit {
+		if l, limit := t.long, c.Config.ScriptMillis; t.computes() {
+			if l.usedMicros += 1000 * min(elapsed, now-l.startedAt) / max(1, sharing); limit > 0 && l.usedMicros >= 1000*limit {
 				c.Event(step.Event{Kind: step.EventScriptTimedOut, N: now - l.startedAt})
 				c.abort(t, fault.OK, fmt.Sprintf("ERR the script exceeded the limit of %d ms (--script-time); nothing was done", limit))
 			}
 		}
+		c.releaseWrongGuesses(t)
 		if k := c.busyFault(t); k != fault.OK && now >= t.long.refuseAt {
 			if t.long.refuseAt == 0 {
 				c.Event(step.Event{Kind: step.EventScriptBusy, N: now - t.long.startedAt})
 			}
-			t.long.refuseAt = now + step.TickInterval + int64(len(t.Keys)/keysPerMilli)
+			t.long.refuseAt = now + step.TickInterval
 			c.refuseWaiting(t, k)
 		}
 	}
@@ -102,17 +105,18 @@ func (c *Txns) Tick() {
 func (c *Txns) refuseWaiting(t *Txn, k fault.Kind) {
 	conn := c.request(t).Conn
 	var refused Queue
-	for _, h := range t.Keys {
-		if h.Op == noOp {
+	keys, own := slices.Clone(t.long.awaited), map[*Txn]bool{t: true}
+	for i := 0; i < len(keys); i++ {
+		if keys[i].Op == noOp {
 			continue
 		}
-		o := c.holder(h)
+		o := c.holder(keys[i])
 		var kept Queue
 		for !o.Pending.Empty() {
 			if r := o.Pending.Pop(); c.mayRefuse(r, conn) {
 				refused.Push(r)
-			} else {
-				kept.Push(r)
+			} else if kept.Push(r); r.Origin == FromLock && !own[r.Txn] {
+				own[r.Txn], keys = true, append(keys, r.Txn.Keys...) // it holds them until t ends
 			}
 		}
 		o.Pending = kept

@@ -67,8 +67,8 @@ func (c *Txns) newLead(r *Request) *Op {
 // joinQueues adds a transaction to the queues of all its keys at once.
 func (c *Txns) joinQueues(lead *Op, t *Txn) {
 	t.Lead, t.Left = lead.ID, len(t.Keys)
-	if !c.tryCharge(t, t.memory.used()) {
-		c.abortForMemory(t)
+	if !c.tryChargeUngranted(t) {
+		c.awaitStartingMemory(t, lead)
 		return
 	}
 	c.assignTicket(t)
@@ -113,17 +113,12 @@ func (c *Txns) keyReady(o *Op) {
 		c.unlockKey(o)
 		return
 	}
-	h := t.Keys[o.KeyIndex]
-	c.dropUnneededValue(o, h)
-	if t.memory.setValue(h, o.ReadValue); t.long != nil {
+	if o.noteWaiters(); t.long != nil {
 		t.long.progressAt = c.Time.MonoMillis
 	}
-	switch fits := c.tryCharge(t, t.memory.used()); {
-	case !fits && h.prefetched:
-		t.memory.setValue(h, nil)
-		c.unlockKey(o)
-	case !fits:
-		c.abortForMemory(t)
+	switch {
+	case !c.accountForValue(o):
+		c.abort(t, fault.OK, c.reportOverBudget())
 	case t.Left > 1 && c.mustYield(o):
 		t.Left--
 		c.yieldKey(o)

@@ -1,10 +1,12 @@
 package rounds
 
 import (
+	"math"
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
@@ -13,8 +15,9 @@ import (
 //
 // A lookahead saves most of those round trips. It continues as if the new keys were absent, only to learn
 // their names, and its results are discarded. The transaction then reads all those keys at once, and runs
-// again. An ordinary run cannot wait, so it always looks ahead. A long run does so only after its waits have
-// cost more than repeating it would, which keeps the total linear even if every guess is wrong.
+// again. An ordinary run cannot wait, so it always looks ahead. A long run does so only when its keys have
+// doubled, and if repeating it costs less than their round trips. So the total is linear even if every guess
+// is wrong.
 
 const (
 	// roundTripWork is the cost of waiting for a server on the same machine, in the unit of tree.Reader.Charge.
@@ -36,6 +39,8 @@ type lookahead struct {
 	ownKeys int  // keys that the transaction was known to need when the last lookahead began
 	minKeys int  // length of Txn.Keys from which the next may begin
 	work    int  // of the run when the lookahead began
+	endWork int  // and when it ended
+	wrong   bool // the next run starts without the guessed keys that no run has used
 }
 
 // acquire prepares the records of a command's keys, which are indexes in t.Keys. Those from known on are new.
@@ -73,7 +78,7 @@ func (c *Txns) requireOpen(t *Txn) {
 // looksAhead reports whether a long run continues without its new keys. It starts a lookahead if one is due.
 func (t *Txn) looksAhead() bool {
 	a, work := &t.long.ahead, t.Env.Trees.TotalWork()
-	if !a.active && a.waits >= minWaits && a.waits*roundTripWork >= work && t.held >= a.minKeys {
+	if !a.active && a.waits >= minWaits && (t.held-t.declared)*roundTripWork >= work && t.held >= a.minKeys {
 		*a = lookahead{active: true, ownKeys: t.countOwnKeys(), minKeys: 2 * t.held, work: work}
 	}
 	t.limitLookahead()
@@ -93,6 +98,28 @@ func (t *Txn) limitLookahead() {
 	}
 }
 
+// reclaimGuesses is called before t's run is refused memory. It aborts the run if that may be void, or if
+// keys that were only guessed take a good part of the budget. t then looks ahead no more.
+func (t *Txn) reclaimGuesses() {
+	if t.requireExactRun(); int64(len(t.Keys)-t.countOwnKeys())*lockBytes > t.memory.limit/modestShare {
+		t.long.ahead.wrong, t.long.ahead.minKeys = true, math.MaxInt
+		tree.Abort()
+	}
+}
+
+// releaseWrongGuesses restarts t's run if a request waits for a guessed key that the run should long have
+// reached.
+func (c *Txns) releaseWrongGuesses(t *Txn) {
+	a := &t.long.ahead
+	if !t.running() || a.active || t.Env.Trees.TotalWork() <= lookaheadFactor*max(a.endWork, c.Config.Trees.Work) {
+		return
+	}
+	if slices.ContainsFunc(t.long.awaited, func(h *LockedKey) bool { return h.prefetched && h.Op != noOp }) {
+		a.wrong = true
+		t.long.run.Cancel(fault.OK, "")
+	}
+}
+
 // guesses reports whether t's long run is looking ahead.
 func (t *Txn) guesses() bool { return t.running() && t.long.ahead.active }
 
@@ -105,6 +132,7 @@ func (t *Txn) requireExactRun() {
 
 // keepIdleGuesses turns the keys that a long run's lookahead has found into prefetches, or forgets them.
 func (c *Txns) keepIdleGuesses(t *Txn) {
+	t.long.ahead.endWork = t.Env.Trees.TotalWork()
 	guessed := slices.DeleteFunc(t.Keys[t.held:], func(h *LockedKey) bool {
 		if h.prefetched = c.mayPrefetch(h); !h.prefetched {
 			t.memory.forgetKey(h)
@@ -132,9 +160,22 @@ func (c *Txns) awaitNewKeys(t *Txn) {
 		if c.Work.Database.locks(t, h.DB) && c.holder(h).foundTree() == nil {
 			now = t.Env.Now
 		}
+		t.checkExpiries(&c.holder(h).Found, now)
 		if c.beginLongRecord(t, h, now); slices.Contains(t.FlushedDBs, h.DB) {
 			h.Record.Begin(nil, nil)
 		}
+	}
+}
+
+// maxExpiryReruns keeps checkExpiries from starving a script whose keys expire continuously.
+const maxExpiryReruns = 4
+
+// checkExpiries aborts a run that would see a new key as expired, while it still sees an earlier key that has
+// expired too. Other clients may have seen the new key go, so the run cannot treat it as live.
+func (t *Txn) checkExpiries(found *kv.Head, now int64) {
+	if l := t.long; found.LiveAt(t.Env.Now) && !found.LiveAt(now) && l.firstExpiry <= now && l.expiryReruns < maxExpiryReruns {
+		l.expiryReruns++
+		tree.Abort()
 	}
 }
 
@@ -190,20 +231,6 @@ func (c *Txns) completeRecords(t *Txn, keys []*LockedKey) {
 	}
 }
 
-// hasSpareMemory reports whether t may keep values that no command needs yet.
-func (t *Txn) hasSpareMemory() bool { return t.memory.values < t.memory.limit/8 }
-
 // readsEagerly reports whether the read of a key asks for a small value that no command needs yet, which may
 // save a script a round trip.
 func (t *Txn) readsEagerly() bool { return t.needs != command.Nothing && t.hasSpareMemory() }
-
-// dropUnneededValue forgets the value that o has read if memory is short and its head is enough, as for DEL.
-// The value of a collection is needed if it names pages or has the key's expiry.
-func (c *Txns) dropUnneededValue(o *Op, h *LockedKey) {
-	if o.Txn.hasSpareMemory() || h.Needs == command.Value || len(o.ReadValue) == 0 || o.Responses.Value != o.Found {
-		return
-	}
-	if o.foundTree() == nil && !o.Found.Type.HasExpiringFields() && c.reads.staleCopies(o) == 0 {
-		o.ReadValue, o.Responses.Value, o.headSuffices = nil, kv.Head{}, true
-	}
-}

@@ -85,9 +85,7 @@ func (c *Txns) queueByAge(t *Txn, index int) {
 		c.rounds.Enqueue(r)
 		return
 	}
-	if o.Txn != nil && o.Txn.ticket > t.ticket {
-		o.Txn.contested = true
-	}
+	defer o.noteWaiters()
 	older := func(r *Request) bool { return r.Txn != nil && r.Txn.ticket < t.ticket }
 	if o.Pending.Empty() || older(o.Pending.Last) {
 		o.Pending.Push(r)
@@ -100,6 +98,19 @@ func (c *Txns) queueByAge(t *Txn, index int) {
 	}
 	ahead.Push(r)
 	o.Pending.prepend(ahead)
+}
+
+// noteWaiters tells the transaction that locks o's key, if there is one, about the requests in its queue. So
+// a transaction with many keys need not search them.
+func (o *Op) noteWaiters() {
+	t, next := o.Txn, o.Pending.First
+	if t == nil || next == nil || t.Ran || t.Lead == noOp {
+		return
+	}
+	t.contested = t.contested || next.Txn != nil && next.Txn.ticket < t.ticket
+	if h := t.Keys[o.KeyIndex]; t.long != nil && !h.awaited {
+		h.awaited, t.long.awaited = true, append(t.long.awaited, h)
+	}
 }
 
 // mustYield reports whether o locks a key that an older transaction requests, for a transaction that still

@@ -2,6 +2,7 @@ package rounds
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -25,7 +26,12 @@ type longTxn struct {
 	trees     map[tree.ID]*LockedKey // the key in which the run has found each tree
 	listings  []*listing
 	ahead     lookahead
-	preempted bool // the run was cancelled to release its memory
+	preempted bool         // the run was cancelled to release its memory
+	givesWay  bool         // the run was cancelled to release its memory and all its keys
+	awaited   []*LockedKey // keys for which other requests have queued
+
+	firstExpiry  int64 // of the records that the run has found
+	expiryReruns int   // see checkExpiries
 
 	lists    bool // it needs the lock on database
 	database kv.DB
@@ -106,11 +112,16 @@ func (c *Txns) runLong(t *Txn, lead *Op) {
 	l, flushes := t.long, c.Work.flushCount
 	c.Work.Long.add(t, c.Time.MonoMillis)
 	t.held, lead.pages = len(t.Keys), pageWaits{}
-	l.trees, l.ahead = map[tree.ID]*LockedKey{}, lookahead{minKeys: l.ahead.minKeys}
+	l.trees, l.firstExpiry = map[tree.ID]*LockedKey{}, math.MaxInt64
+	l.ahead = lookahead{minKeys: l.ahead.minKeys, endWork: l.ahead.endWork}
+	for _, h := range t.Keys {
+		c.holder(h).noteWaiters()
+	}
 	keyOf := func(id tree.ID) pages.Key { return cmp.Or(l.trees[id], t.Keys[0]).name() }
 	var reply command.Reply
 	var completed bool
 	trees := &tree.Reader{Cache: c.Work.Pages.Cache}
+	t.Env.Trees = trees
 	l.run = c.Work.Pages.RunLong(trees, keyOf, func(run *pages.LongRun) {
 		c.beginLongRun(t, trees)
 		var refusal string
@@ -127,6 +138,9 @@ func (c *Txns) runLong(t *Txn, lead *Op) {
 			c.abort(t, run.Fault, run.Refusal)
 		case completed && !c.outdated(t, flushes, &reply):
 			c.commit(t, lead, reply)
+		case completed && t.open && t.Runs > maxExtensions && c.Work.flushCount != flushes:
+			l.lists, l.database = true, step.AllDatabases // or repeated flushes could starve it
+			fallthrough
 		default:
 			c.repeatLong(t, lead)
 		}
@@ -135,7 +149,6 @@ func (c *Txns) runLong(t *Txn, lead *Op) {
 
 // beginLongRun waits until t's statements can start, and initializes its records.
 func (c *Txns) beginLongRun(t *Txn, trees *tree.Reader) {
-	t.Env.Trees = trees
 	if t.open {
 		t.long.run.Await(func() bool { return !c.admission.HasOvertaken() })
 	}
@@ -145,6 +158,7 @@ func (c *Txns) beginLongRun(t *Txn, trees *tree.Reader) {
 	t.awaitGrant() // after a preemption
 	c.fetchValues(t, t.Keys)
 	t.Env = c.Env()
+	t.Env.Trees = trees
 	c.Work.Database.beginRun(t)
 	for _, h := range t.Keys {
 		t.long.run.EndCommand()
@@ -158,12 +172,16 @@ func (c *Txns) beginLongRecord(t *Txn, h *LockedKey, now int64) {
 	if c.beginRecord(h, now); h.Record.Tree() != 0 {
 		t.long.trees[h.Record.Tree()] = h
 	}
+	if at := h.Record.Found.Expiry; at != 0 {
+		t.long.firstExpiry = min(t.long.firstExpiry, at)
+	}
 }
 
 // repeatLong discards a long run that was aborted or is outdated, and prepares the next.
 func (c *Txns) repeatLong(t *Txn, lead *Op) {
 	switch l := t.long; {
-	case c.lacksDatabase(t):
+	case c.lacksDatabase(t) || l.givesWay:
+		l.givesWay = false
 		c.suspend(t, lead)
 		return
 	case l.preempted:

@@ -2,12 +2,11 @@ package rounds
 
 import (
 	"fmt"
-	"slices"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
-	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // All transactions share one memory budget, Config.TxnBytes. A transaction that needs more than the whole of
@@ -17,8 +16,8 @@ import (
 // cannot know its needs in advance. So if several wait while they hold memory, the latest is preempted: it
 // releases what it can, and starts again once that amount is free.
 //
-// Declared keys are locked before the first run, and cannot wait. If their memory is not free, the client
-// gets BUSY.
+// Declared keys are locked and read before the first run. A transaction does not start until there is memory
+// for its locks, and a value that does not fit is dropped and fetched again after a grant.
 
 const (
 	// lockBytes is the memory of a locked key without its name and value: a LockedKey, an Op and a Request.
@@ -30,6 +29,11 @@ const (
 	notificationBytes = 256
 	// A transaction is small up to 1/smallShare of the budget. The reserve is 1/reserveShare of it.
 	smallShare, reserveShare = 256, 8
+	// A run that wants up to 1/modestShare of the budget does not queue behind those that wait for a script.
+	modestShare = 16
+	// A large transaction without a grant gets no memory while the other such ones hold 1/ungrantedShare of the
+	// budget. They cannot be preempted, and the rest must suffice for one of them to finish.
+	ungrantedShare = 4
 )
 
 // txnMemory is the memory of one transaction, in bytes.
@@ -40,6 +44,8 @@ type txnMemory struct {
 	values int64 // that were read
 	run    int64 // written values, notifications, finished replies and the objects of a script
 	reply  int64 // of the latest command
+
+	dropped int64 // values that its commands need, and that did not fit
 
 	charged int64 // its part of Work.TxnBytes, which does not shrink while it runs
 	granted int64 // what it may use as a large transaction; 0 if it is not one
@@ -88,13 +94,66 @@ func (c *Txns) tryCharge(t *Txn, bytes int64) bool {
 	return true
 }
 
-// abortForMemory ends a transaction whose keys and values do not fit.
-func (c *Txns) abortForMemory(t *Txn) {
-	if t.memory.used() > t.memory.limit {
-		c.abort(t, fault.OK, c.reportOverBudget())
-	} else {
-		c.abort(t, fault.NoTxnMemory, "")
+// tryChargeUngranted is tryCharge for the locks and values that t gets without asking for a grant.
+func (c *Txns) tryChargeUngranted(t *Txn) bool {
+	m := &t.memory
+	if m.used() > max(m.charged, m.limit/smallShare) && m.granted == 0 {
+		others := c.Work.TxnBytes - m.charged
+		for _, other := range c.Work.Long.txns {
+			others -= other.memory.granted
+		}
+		if others > m.limit/ungrantedShare {
+			return false
+		}
 	}
+	return c.tryCharge(t, m.used())
+}
+
+// awaitStartingMemory suspends a transaction for whose locks there is no memory yet, and stalls its client.
+// It refuses one that cannot wait in order, or if too many wait already.
+func (c *Txns) awaitStartingMemory(t *Txn, lead *Op) {
+	r, waiting := c.request(t), int64(0)
+	for _, other := range c.Work.Stalls.suspended {
+		waiting += other.Txn.memory.locks
+	}
+	switch {
+	case t.memory.used() > t.memory.limit:
+		c.abort(t, fault.OK, c.reportOverBudget())
+	case r.waited || waiting > 2*t.memory.limit: // a key takes a third of lockBytes until it is locked
+		c.abort(t, fault.NoTxnMemory, "")
+	default:
+		c.Work.Stalls.begin(r)
+		c.suspend(t, lead)
+	}
+}
+
+// hasSpareMemory reports whether t may keep values that no command needs yet.
+func (t *Txn) hasSpareMemory() bool { return t.memory.values < t.memory.limit/8 }
+
+// accountForValue charges the value that o has read for its transaction, or drops it if memory is short. It
+// returns false if the transaction is certain to exceed the budget.
+func (c *Txns) accountForValue(o *Op) bool {
+	t, h := o.Txn, o.Txn.Keys[o.KeyIndex]
+	// DEL needs the value of a collection only if that names pages or has the key's expiry.
+	if !t.hasSpareMemory() && h.Needs != command.Value && len(o.ReadValue) > 0 && o.Responses.Value == o.Found &&
+		o.foundTree() == nil && !o.Found.Type.HasExpiringFields() && c.reads.staleCopies(o) == 0 {
+		o.headSuffices = true
+		t.dropValue(o)
+	}
+	if t.memory.setValue(h, o.ReadValue); h.read == 0 || c.tryChargeUngranted(t) {
+		return true
+	}
+	if h.Needs == command.Value && t.long == nil && t.ticket == 0 { // it reads each key once
+		t.memory.dropped += h.read
+	}
+	t.dropValue(o)
+	return t.memory.dropped <= t.memory.limit
+}
+
+// dropValue forgets the value that o has read. A run that needs it fetches it again.
+func (t *Txn) dropValue(o *Op) {
+	o.ReadValue, o.Responses.Value, o.fetchesLarge = nil, kv.Head{}, false
+	t.memory.setValue(t.Keys[o.KeyIndex], nil)
 }
 
 // reportOverBudget emits the event for a transaction that exceeds the whole budget, and returns its error.
@@ -116,91 +175,11 @@ func (c *Txns) ensureMemory(t *Txn, extra int64) {
 	switch bytes := m.used() + extra; {
 	case bytes <= m.granted, bytes <= m.limit/smallShare && c.tryCharge(t, bytes):
 	case bytes > m.limit:
-		t.requireExactRun()
+		t.reclaimGuesses()
 		t.refuse(c.reportOverBudget())
 	default:
 		t.Env.Trees.RequireLongRun()
 		m.wanted = min(m.limit, bytes+bytes/16) // so that it need not ask for each command
 		t.awaitGrant()
-	}
-}
-
-func (t *Txn) awaitGrant() { t.long.run.Await(func() bool { return t.memory.wanted == 0 }) }
-
-// awaitsMemory reports whether t's run is waiting for a grant.
-func (t *Txn) awaitsMemory() bool { return t.memory.wanted > 0 && t.running() && t.long.run.Waiting() }
-
-// AwaitMemory reports whether any run is waiting for a grant.
-func (l *LongTxns) AwaitMemory() bool { return slices.ContainsFunc(l.txns, (*Txn).awaitsMemory) }
-
-// grantMemory serves the runs that wait for memory, in the order of their arrival.
-func (c *Txns) grantMemory() {
-	for _, t := range c.Work.Long.txns {
-		if !t.awaitsMemory() {
-			continue
-		}
-		if !c.hasRoomFor(t) && c.expectMemory(t) {
-			return
-		}
-		if m := &t.memory; c.tryCharge(t, m.wanted) {
-			m.granted, m.wanted = m.wanted, 0
-		} else {
-			c.abort(t, fault.NoTxnMemory, "")
-		}
-	}
-}
-
-// hasRoomFor reports whether the memory that t wants is free. One transaction may use the whole budget. The
-// other large ones, and the replies that are being sent, must stay within the budget for large values.
-func (c *Txns) hasRoomFor(t *Txn) bool {
-	m, unsent := &t.memory, c.Work.Memory.Handed
-	sum, largest := unsent+m.wanted, m.wanted
-	for _, other := range c.Work.Long.txns {
-		if other != t {
-			sum, largest = sum+other.memory.granted, max(largest, other.memory.granted)
-		}
-	}
-	return sum-largest <= c.Work.Memory.Limit && unsent+c.Work.TxnBytes-m.charged+m.wanted <= m.limit
-}
-
-// expectMemory reports whether memory will be released while t waits, and preempts a run if necessary. A
-// transaction that is stuck waiting for a key does not count, because it may be waiting for t.
-func (c *Txns) expectMemory(t *Txn) bool {
-	expected := c.Work.Memory.Handed > 0
-	for _, other := range slices.Backward(c.Work.Long.txns) {
-		switch {
-		case other == t || other.memory.granted == 0:
-		case other.awaitsMemory():
-			other.long.preempted = true
-			other.long.run.Cancel(fault.OK, "")
-			return true
-		case other.Ran || other.Left == 0 || c.Time.MonoMillis-other.long.progressAt < c.Config.DeadlineMillis:
-			expected = true
-		}
-	}
-	return expected
-}
-
-// shrink releases all that t can get again: the keys that it has not declared, and its large values. t must
-// have no run, and wait for no key.
-func (c *Txns) shrink(t *Txn) {
-	var derived []*Op
-	for i, h := range t.Keys {
-		switch {
-		case h.Op == noOp:
-		case i >= t.declared:
-			o := c.holder(h)
-			o.Txn, derived = nil, append(derived, o)
-		case h.read > wire.LargeValue:
-			o := c.holder(h)
-			o.ReadValue, o.Responses.Value, o.fetchesLarge = nil, kv.Head{}, false
-			t.memory.setValue(h, nil)
-		}
-	}
-	t.discardRun(t.declared)
-	t.held, t.spare, t.keyIndexes, t.memory.granted, t.long.ahead = t.declared, nil, nil, 0, lookahead{}
-	c.Work.setCharge(t, min(t.memory.charged, t.memory.used()))
-	for _, o := range derived {
-		c.unlockKey(o)
 	}
 }

@@ -71,17 +71,18 @@ func (c *Txns) mayPrefetch(h *LockedKey) bool {
 	return up&^slow != 0 && c.holder(h) == nil
 }
 
-// dropBadPrefetches removes the prefetched keys that t has lost, or that need a fetch or late correction.
+// dropBadPrefetches removes the prefetched keys that t has lost or guessed wrongly, or that need a fetch or
+// late correction.
 func (c *Txns) dropBadPrefetches(t *Txn) {
 	var dropped []*Op
 	kept := 0
 	for i := range t.Keys {
 		h := t.Keys[i]
-		if h.prefetched && (h.Op == noOp || c.reads.lacksValue(c.holder(h)) || c.reads.staleCopies(c.holder(h)) != 0) {
+		if h.prefetched && (h.Op == noOp || t.long != nil && t.long.ahead.wrong || c.reads.lacksValue(c.holder(h)) || c.reads.staleCopies(c.holder(h)) != 0) {
 			t.memory.forgetKey(h)
 			if t.keyIndexes = nil; h.Op != noOp {
-				c.holder(h).Txn = nil
-				dropped = append(dropped, c.holder(h))
+				o := c.holder(h)
+				o.Txn, h.Op, dropped = nil, noOp, append(dropped, o)
 			}
 			continue
 		}

@@ -31,7 +31,7 @@ func (c *Txns) keyWork() int { return c.Config.Trees.Work / keysPerRun }
 // runOrdinary runs t's statements without waiting. If valid is false, the results are void: the run was
 // aborted, or it lacked the pages in trees.Missing.
 func (c *Txns) runOrdinary(t *Txn, trees *tree.Reader) (reply command.Reply, refusal string, valid bool) {
-	if t.held = len(t.Keys); t.Runs == 0 {
+	if t.held = len(t.Keys); t.Runs == 0 || c.Time.Expiry-t.Env.Now > step.TickInterval {
 		t.Env = c.Env()
 	}
 	completed := tree.Run(func() { reply, refusal = c.runStatements(t, trees) })
@@ -165,6 +165,7 @@ func (c *Txns) runCommand(t *Txn, p *Statement) command.Reply {
 	for _, k := range p.Keys {
 		if h := t.Keys[k]; h.Record.Writes > 0 {
 			n := int64(max(len(h.Record.Value), len(h.Record.Buf))) + writeBytes/writeCopies
+			t.Env.Cost, h.Record.Copied = t.Env.Cost+int64(h.Record.Copied/bytesPerWork), 0
 			t.memory.run, h.written = t.memory.run+writeCopies*(n-h.written), n
 		}
 	}

@@ -21,7 +21,7 @@ type Txn struct {
 	Fault      fault.Kind   // set if a key fails after the first write
 
 	Ran           bool         // the final run is over; only the writes remain
-	Env           command.Env  // ordinary runs reuse the time of the first
+	Env           command.Env  // a prompt rerun keeps the time, from which scripts may derive keys
 	Runs          int          // number of runs
 	FlushedDBs    []kv.DB      // databases that the statements flushed
 	Notifications Notification // changes to publish, if notifications are enabled
@@ -85,6 +85,7 @@ type LockedKey struct {
 
 	prefetched bool // locked on a guess: see txn_prefetch.go
 	borrowed   bool // Record is a fork of the lender's, which holds the lock
+	awaited    bool // it is in longTxn.awaited
 
 	read, written int64 // bytes that txnMemory counts for the stored and the new value
 }

@@ -49,7 +49,7 @@ func (s *harness) wantAnswers(part string, tags ...uint64) {
 
 func TestBusyScriptIsKilled(t *testing.T) {
 	s := newHarness(t, nil)
-	s.Router.effects.BusyMillis = 1000
+	s.BusyMillis = 1000
 	s.want("OK", "mset a old b old")
 	endless := s.start("eval a : redis.call('mset', KEYS[1], 'new', 'b', 'new') while true do end")
 	waiting := []uint64{s.start("mget a c"), s.startRequest(step.Input{Cmd: command.Get, Key: []byte("b")})}
@@ -210,5 +210,92 @@ func TestLimitsCountRealCost(t *testing.T) {
 		s.want("1", fmt.Sprintf("hset k%d field %s", i, strings.Repeat("v", 3500)))
 	}
 	s.want("300", deleteAll)
+	s.requireIdle()
+}
+
+// TestKeyIsRequestedDuringItsFetch checks that a script notices an older one's request for a key whose value
+// it was fetching when it last began to wait.
+func TestKeyIsRequestedDuringItsFetch(t *testing.T) {
+	s := newHarness(t, nil)
+	s.want("100000", "setrange big 99999 x")
+	older := s.start("eval a :" + compute + "return redis.call('strlen', 'big')")
+	younger := s.start("eval big :" + compute + compute + "local n = #redis.call('get', 'big') redis.call('incr', 'a') return n")
+	s.finishSlices()
+	s.wantAnswers("100000", older, younger)
+	s.requireIdle()
+}
+
+func TestExpiryInScriptsThatWait(t *testing.T) {
+	s := newHarness(t, nil)
+	s.want("[OK OK]", "set index 1 px 50", "set data 1 px 50")
+	long := s.start("eval index :" + compute + compute + "return {redis.call('exists', 'data'), redis.call('exists', 'index')}")
+	locker := s.start("eval : redis.call('get', 'index') return redis.call('set', 'lock', 1, 'nx', 'px', 100)")
+	s.finishSlices()
+	s.wantAnswers("[0 0]", long)
+	s.wantAnswers("OK", locker)
+	s.want("1", "exists lock")
+}
+
+// TestLargeCommandsWaitForMemory sends more at once than the budget holds.
+func TestLargeCommandsWaitForMemory(t *testing.T) {
+	s := newHarness(t, func(c *step.Config) { c.TxnBytes = 1 << 20 })
+	var lines []string
+	for i := range 12 {
+		s.want("nil", fmt.Sprintf("eval : for i = 0, 99 do redis.call('setrange', '%d:' .. i, 1999, 'x') end", i))
+		var reads []string
+		for k := range 100 {
+			reads = append(reads, fmt.Sprintf("getrange %d:%d -1 -1", i, k))
+		}
+		lines = append(lines, strings.Join(reads, " ; "), fmt.Sprintf("then del %d:0", i))
+	}
+	if got := s.runConcurrently(lines...); !slices.Equal(got, slices.Repeat([]string{"[" + strings.Repeat("x ", 99) + "x]", "1"}, 12)) {
+		t.Errorf("answers %.20q", got)
+	}
+	s.requireIdle()
+}
+
+// TestScriptThatHoldsMemory checks the requests around a script that has most of the budget.
+func TestScriptThatHoldsMemory(t *testing.T) {
+	const fill = "redis.call('setrange', KEYS[1], 1400000, 'x')"
+	s := newHarness(t, func(c *step.Config) { c.TxnBytes = 4 << 20 })
+	endless, waiting := s.start("eval a : "+fill+" while true do end"), s.start("eval b : return "+fill)
+	s.wantAnswers("100000", s.start("setrange modest 99999 x"))
+	s.Pass(1000)
+	s.kill(command.Eval)
+	s.finishSlices()
+	s.wantAnswers("killed", endless)
+	s.wantAnswers("1400001", waiting)
+
+	holder := s.start("eval c : " + fill + compute + "return redis.call('set', 'd', 1)")
+	blocker := s.start("eval d : redis.call('get', 'e') return " + fill)
+	s.finishSlices()
+	s.wantAnswers("OK", holder)
+	s.wantAnswers("1400001", blocker)
+	s.requireIdle()
+}
+
+// TestWrongGuessesAreReleased runs a search whose lookahead passes the key at which it ends.
+func TestWrongGuessesAreReleased(t *testing.T) {
+	const search = "eval : local i = 0 repeat i = i + 1 until redis.call('exists', 'k' .. i) == 1 "
+	s := newHarness(t, func(c *step.Config) { c.TxnBytes = 4 << 20 })
+	s.want("OK", "set k300 1")
+	s.want("1400001", search+"return redis.call('setrange', 'large', 1400000, 'x')")
+	s.start(search + "while true do end")
+	s.Pass(1000)
+	write := s.start("set k301 1")
+	s.Pass(10_000)
+	s.wantAnswers("OK", write)
+	s.kill(command.Eval)
+	s.requireIdle()
+}
+
+func TestFlushesDoNotStarveAScript(t *testing.T) {
+	s := newHarness(t, nil)
+	long := s.start("eval : redis.call('incr', 'a')" + compute + "return 'done'")
+	for range 100 {
+		s.start("flushdb")
+		s.Pass(step.TickInterval)
+	}
+	s.wantAnswers("done", long)
 	s.requireIdle()
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/pages"
 	"github.com/distributedstorage/ds/internal/coord/peers"
 	"github.com/distributedstorage/ds/internal/coord/reqtable"
+	"github.com/distributedstorage/ds/internal/coord/rounds"
 	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -33,8 +34,9 @@ type Vitals struct {
 	Slicing            bool  // a long run waits for its next time slice
 	Collecting         bool  // a pass of the page collector is running
 	TxnBytes           int64 // the part of Config.TxnBytes in use
-	LocksAll           bool  // a transaction has locked all databases, to list several
-	LongScripts        int   // scripts that have exceeded an ordinary run
+	LongRuns           rounds.LongStats
+	LocksAll           bool // a transaction has locked all databases, to list several
+	LongScripts        int  // scripts that have exceeded an ordinary run
 }
 
 // Vitals returns the core's state.
@@ -48,6 +50,7 @@ func (c *Core) Vitals() Vitals {
 		Suspects: len(c.history.Suspect.List) > 0, Comparing: c.healing.Sweep.Active, Doubts: c.peers.Doubt.On,
 		Pages: c.pages.Stats, Collecting: c.pages.Collecting(), Slicing: c.pages.Slicing(), Gated: c.gate.closed,
 		TxnBytes: c.work.TxnBytes, LongScripts: c.work.Long.CountScripts(), LocksAll: c.work.Database.Covers(step.AllDatabases),
+		LongRuns: c.rounds.Txns.Stats,
 	}
 }
 

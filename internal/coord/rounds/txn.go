@@ -37,10 +37,14 @@ type Txns struct {
 	writes *writer
 	rounds lockManager
 
+	Stats   LongStats
 	Batched int // transactions committed in another one's batch: see txn_batch.go
 
 	admission Admission
 }
+
+// LongStats counts the rare events of long runs, so that the simulator can show that it reaches them.
+type LongStats struct{ Wounded, Lookaheads, Preempted, Listings int }
 
 // lockManager provides the key queues that serve as a transaction's locks, and ends the operations that
 // hold them. Rounds implements it.

@@ -53,6 +53,7 @@ func (c *Txns) openListing(t *Txn, db kv.DB) *listing {
 			return l
 		}
 	}
+	c.Stats.Listings++
 	l := &listing{c: c, t: t, db: db, readAhead: 1, stored: map[kv.Partition][]listedKey{}, own: map[kv.Partition][]*LockedKey{}}
 	t.long.listings = append(t.long.listings, l)
 	return l

@@ -127,6 +127,7 @@ func (c *Txns) mustYield(o *Op) bool {
 func (c *Txns) yieldKey(o *Op) {
 	t, h := o.Txn, o.Txn.Keys[o.KeyIndex]
 	if t.running() {
+		c.Stats.Wounded++
 		t.contested = true // it yields once the run is unwound
 		t.long.run.Cancel(fault.OK, "")
 		return

@@ -185,9 +185,11 @@ func (c *Txns) repeatLong(t *Txn, lead *Op) {
 		c.suspend(t, lead)
 		return
 	case l.preempted:
+		c.Stats.Preempted++
 		l.preempted = false
 		c.shrink(t)
 	case l.ahead.active:
+		c.Stats.Lookaheads++
 		c.keepIdleGuesses(t)
 	default:
 		t.discardRun(t.held)

@@ -27,7 +27,9 @@ type collectionWorkload struct {
 	clients   [oracle.CollectionClients]collectionClient
 	lastConn  step.ConnID
 	occupied  [collectionDatabases]reqtable.PartitionSet // the partitions of the keys that are used
-	draining  bool                                       // the clients read their snapshots without pauses
+	focused   bool                                       // see focusOnScripts
+	focus     programPart
+	draining  bool // the clients read their snapshots without pauses
 }
 
 // collectionHistory is the calls on the keys of two databases.
@@ -274,6 +276,7 @@ func (cw *collectionWorkload) send(h *collectionHistory, client int, form reques
 	c := &collectionCall{form: form, history: h, tag: cw.tag, CollectionCall: &oracle.CollectionCall{
 		Client: client, Statements: list, Began: cw.clock, Ended: math.MaxInt64, Low: from.router.Vitals().Expiry, High: math.MaxInt64,
 	}}
+	c.ClockWasLatest = c.Low == cw.w.LatestExpiry()
 	if form == asTransaction {
 		c.Watched, from.watches = from.watches == h, nil
 	} else if list[0].Argv[0] == "watch" {

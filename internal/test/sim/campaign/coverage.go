@@ -131,6 +131,11 @@ const (
 	stateScriptBusy
 	stateOverBudget
 	stateNoTxnMemory
+	stateWounded
+	stateLookahead
+	statePreempted
+	stateScriptListed
+	stateAllLocked
 	states
 )
 
@@ -252,6 +257,11 @@ var StateNames = [states]string{
 	stateScriptBusy:          "a request was refused because of a busy script",
 	stateOverBudget:          "a transaction was refused as larger than the memory budget",
 	stateNoTxnMemory:         "a transaction was refused because others held the memory budget",
+	stateWounded:             "a running script started again to yield a key to an older one",
+	stateLookahead:           "a long script looked ahead for its next keys",
+	statePreempted:           "a running transaction started again to release its memory",
+	stateScriptListed:        "a script or transaction listed the keys of a database",
+	stateAllLocked:           "a script or transaction locked all databases",
 	stateHot:                 "a read was served from the hot key cache",
 }
 

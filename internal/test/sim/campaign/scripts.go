@@ -14,7 +14,7 @@ import (
 
 const (
 	scriptsOneIn  = 2 // one run with collections in this many has long scripts
-	scriptedOneIn = 4 // one request in this many of such a run is drawn here
+	scriptedOneIn = 6 // one request in this many of such a run is drawn here
 )
 
 // largeMark at the end of a string in the model stands for largePadding in the store.
@@ -46,6 +46,8 @@ func (cw *collectionWorkload) sendScripted(h *collectionHistory, client int) {
 	case n < 23:
 		listing := pick(g.rng, statement("keys", "*"), statement("dbsize"))
 		cw.send(h, client, asScript, statement(g.drawStatement().Argv...), listing)
+	case n < 50 && cw.focused && cw.focus == partListing:
+		cw.send(h, client, asCommand, g.expand(pick(g.rng, togglingTemplates...)))
 	case n < 35:
 		cw.send(h, client, asCommand, cw.drawOnString())
 	default:
@@ -56,7 +58,7 @@ func (cw *collectionWorkload) sendScripted(h *collectionHistory, client int) {
 // drawOnString generates a command on a counter, or on a large string.
 func (cw *collectionWorkload) drawOnString() oracle.Statement {
 	g := &cw.generator
-	s := g.expand(pick(g.rng, "incr $c", "incr $c", "del $c", "get $c", "get $k", "get c2", "type c2", "set c2 $e"))
+	s := g.expand(pick(g.rng, "incr $c", "incr $c", "del $c", "get $c", "get c2", "get c2", "type c2", "set c2 $e"))
 	if s.Argv[0] == "set" && cw.p.Config.MaxValue > 2*wire.LargeValue {
 		s.Argv[2] += largeMark
 	}
@@ -67,20 +69,11 @@ func (cw *collectionWorkload) drawOnString() oracle.Statement {
 func (cw *collectionWorkload) drawProgram() (list []oracle.Statement) {
 	g := &cw.generator
 	for range 2 + g.rng.IntN(3) {
-		switch n := g.rng.IntN(100); {
-		case n < 7:
-			list = append(list, g.drawLoop()...)
-		case n < 14:
-			list = append(list, g.expand(fmt.Sprint("walk $c ", 2+g.rng.IntN(24))))
-		case n < 22:
-			list = append(list, g.expand(pick(g.rng, "keys", "scan", "dbsize")))
-		case n < 32:
-			list = append(list, statement("hold", pick(g.rng, "100", "300", "300", "450", "450", "700", "700", "999")))
-		case n < 55:
-			list = append(list, cw.drawOnString())
-		default:
-			list = append(list, g.drawStatement())
+		part := pick(g.rng, partCommand, partCommand, partCommand, partString, programPart(g.rng.IntN(int(programParts))))
+		if cw.focused && g.rng.IntN(2) == 0 {
+			part = cw.focus
 		}
+		list = append(list, cw.drawPart(part)...)
 		if g.rng.IntN(3) == 0 {
 			list = append(list, statement("work", pick(g.rng, "30", "110", "110")))
 		}
@@ -90,6 +83,41 @@ func (cw *collectionWorkload) drawProgram() (list []oracle.Statement) {
 	}
 	return list
 }
+
+// programPart is a kind of statements in a long script.
+type programPart uint8
+
+const (
+	partCommand programPart = iota
+	partString
+	partLoop
+	partWalk
+	partListing
+	partMemory
+	programParts
+)
+
+func (cw *collectionWorkload) drawPart(part programPart) []oracle.Statement {
+	switch g := &cw.generator; part {
+	case partString:
+		return []oracle.Statement{cw.drawOnString()}
+	case partLoop:
+		return g.drawLoop()
+	case partWalk:
+		return []oracle.Statement{g.expand(fmt.Sprint("walk $c ", 2+g.rng.IntN(24)))}
+	case partListing:
+		return []oracle.Statement{g.expand(pick(g.rng, togglingTemplates...)), g.expand(pick(g.rng, "keys", "scan", "dbsize"))}
+	case partMemory: // it grows, so that the script waits for memory while it holds some
+		return []oracle.Statement{
+			statement("hold", pick(g.rng, "20", "300")), statement("work", "110"), statement("hold", pick(g.rng, "450", "750", "750", "950", "999")),
+		}
+	default:
+		return []oracle.Statement{g.drawStatement()}
+	}
+}
+
+// togglingTemplates are likely to change a listing.
+var togglingTemplates = []string{"incr $c", "del $c"}
 
 // drawLoop generates commands on most counters, in a random order.
 func (g *collectionGenerator) drawLoop() (list []oracle.Statement) {
@@ -109,11 +137,19 @@ func (cw *collectionWorkload) sendPipelined(h *collectionHistory, client int, s 
 }
 
 func (cw *collectionWorkload) drawsScripted() bool {
-	return cw.p.Scripts && cw.generator.rng.IntN(scriptedOneIn) == 0
+	return cw.p.Scripts && (cw.generator.rng.IntN(scriptedOneIn) == 0) != cw.focused
+}
+
+// focusOnScripts makes most requests long scripts with one kind of statements, so that they contend, until
+// the returned function is called.
+func (cw *collectionWorkload) focusOnScripts() (end func()) {
+	cw.focused, cw.focus = true, programPart(cw.generator.rng.IntN(int(programParts)))
+	return func() { cw.focused = false }
 }
 
 // raceScripts lets all idle clients contend for keys, memory and the database.
 func (cw *collectionWorkload) raceScripts() {
+	defer cw.focusOnScripts()()
 	rng := cw.generator.rng
 	for _, client := range rng.Perm(oracle.CollectionClients) {
 		if h := cw.currentHistory(); h != nil && cw.mayCall(h, client) {

@@ -23,7 +23,8 @@ type CollectionCall struct {
 	Began, Ended int64 // logical time; Ended is math.MaxInt64 without an answer
 	Low, High    int64 // bounds of the expiry time at which it ran
 	// Latest is the highest expiry time of any core so far. Keys and fields that expired by then may be gone.
-	Latest int64
+	Latest         int64
+	ClockWasLatest bool // no core had passed Low at its start
 
 	Unknown  bool     // the outcome is unknown
 	NoEffect bool     // the call certainly had no effect
@@ -244,7 +245,7 @@ func (s *collectionSearch) tryCall(state *modelState, c *searchCall, left int) b
 	for some := KeySet(0); ; some = (some - may) & may { // all subsets of may
 		next := *state
 		next.expire(must | some)
-		if next.expireFields(c, keys, func(next *modelState) bool {
+		if state.expiresInOrder(c, some, may&^some) && next.expireFields(c, keys, func(next *modelState) bool {
 			before := next.keys // an unknown call that changes nothing may as well run later, or never
 			return next.run(c) && !(c.Unknown && next.keys == before) && s.searchFrom(next, left)
 		}) {
@@ -254,6 +255,24 @@ func (s *collectionSearch) tryCall(state *modelState, c *searchCall, left int) b
 			return false
 		}
 	}
+}
+
+// expiresInOrder reports whether there is a moment at which the keys in gone have expired, and those in kept
+// have not. A call sees all its keys at one moment, however long it runs, unless another core's clock has
+// removed some.
+func (m *modelState) expiresInOrder(c *searchCall, gone, kept KeySet) bool {
+	if gone == 0 || c.Unknown || c.Aborted || !c.ClockWasLatest || c.Latest > c.High {
+		return true
+	}
+	from, to := c.Low, c.High
+	for k, v := range m.keys {
+		if (gone&c.keys)>>k&1 == 1 {
+			from = max(from, v.minExpiry)
+		} else if (kept&c.keys)>>k&1 == 1 {
+			to = min(to, v.maxExpiry)
+		}
+	}
+	return from <= to
 }
 
 func (m *modelState) expire(keys KeySet) {

@@ -1,0 +1,78 @@
+package campaign
+
+import (
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/test/sim"
+)
+
+func init() {
+	collectionScenarios = append(collectionScenarios,
+		faultSpec{"long scripts contend for keys, memory and listings", []faultClass{rowClients}, 4, onScripts(contendingScripts)},
+		faultSpec{"random long scripts and faults", []faultClass{rowRouter, rowKill, rowPartition}, 2, onScripts(randomEventsOnCollections)},
+		faultSpec{"keys expire during a long script", []faultClass{rowClients, rowDelete}, 1, onScripts(expiryDuringScript)})
+}
+
+// onScripts is like onCollections, for runs with long scripts. Most random requests are then such scripts.
+func onScripts(script func(*collectionScenario) bool) func(*run, *Step) bool {
+	return func(r *run, s *Step) bool {
+		if !r.p.Scripts {
+			return false
+		}
+		defer r.collections.focusOnScripts()()
+		return onCollections(script)(r, s)
+	}
+}
+
+// contendingScripts requires that all calls end without a fault, which would resolve a deadlock.
+func contendingScripts(c *collectionScenario) bool {
+	for range 120 {
+		switch roll := c.rng.IntN(10); {
+		case roll < 4:
+			c.sendRandom()
+		case roll < 6:
+			c.w.SettlePartly(1)
+		case roll < 7:
+			c.microStep()
+		default:
+			c.passTick()
+		}
+	}
+	running := func(call *collectionCall) bool { return call.form != asBlocking && call.snapshot == nil }
+	for began := c.now(); c.isHealthy(); c.passTick() {
+		c.dropDeadConnections()
+		if at := slices.IndexFunc(c.pending, running); at < 0 {
+			return true
+		} else if c.now()-began > convergeMillis {
+			c.failf("LIVE", "", "no reply in a healthy store: %s: %v", c.pending[at], c.internals().Idle())
+		}
+	}
+	return false
+}
+
+func (c *collectionScenario) isHealthy() bool {
+	return c.out.Failure == nil && c.w.Router.Serves() && !slices.ContainsFunc(c.w.Servers, func(s *sim.Server) bool { return !s.Healthy() })
+}
+
+// passTick gives a script its next time slice, and audits the core.
+func (c *collectionScenario) passTick() {
+	if c.continueSnapshots(); c.rng.IntN(4) == 0 {
+		c.scripts.killEndless()
+	}
+	c.advance(step.TickInterval)
+	c.suspendLiveness()
+	c.r.invariants.checkAll()
+}
+
+// expiryDuringScript lets two keys expire while a script holds the first, and has yet to ask for the second.
+func expiryDuringScript(c *collectionScenario) bool {
+	c.ask(0, "set", "c1", "e0")
+	c.ask(0, "pexpire", "c0", "30")
+	c.ask(0, "pexpire", "c1", "70")
+	work := statement("work", "110")
+	second := pick(c.rng, statement("type", "c1"), statement("type", "c1"), statement("keys"), statement("dbsize"))
+	sent := c.call(0, asProgram, statement("type", "c0"), work, work, work, work, work, work, second, statement("type", "c0"))
+	c.awaitReplies()
+	return sent
+}

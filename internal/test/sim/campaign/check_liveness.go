@@ -31,6 +31,7 @@ type livenessChecker struct {
 	routerDoubtAt int64   // the router last suspected that it was replaced, or detected its own pause
 	gatedAt       int64   // SWAPDB or a flush last waited for earlier requests
 	gatedByRunAt  int64   // it did so during a long run, which has no deadline
+	blockedAt     int64   // a long script last made all databases wait, by listing several or at the gate
 
 	// Times on the logical clock.
 	unhealthyClock    []int64 // like unhealthyAt
@@ -39,7 +40,7 @@ type livenessChecker struct {
 
 func newLivenessChecker(e *env, calls *callLog) *livenessChecker {
 	return &livenessChecker{
-		env: e, calls: calls, gatedAt: never, gatedByRunAt: never,
+		env: e, calls: calls, gatedAt: never, gatedByRunAt: never, blockedAt: never,
 		sessions:       make([]int, e.p.Servers),
 		unhealthyAt:    make([]int64, e.p.Servers+1),
 		diskFullAt:     slices.Repeat([]int64{never}, e.p.Servers),
@@ -80,7 +81,7 @@ func (lc *livenessChecker) onReply(c *oracle.Call) {
 func (lc *livenessChecker) withinHardLimit(c *oracle.Call) bool {
 	cfg := &lc.p.Config
 	limit := 3*(cfg.DeadlineMillis+cfg.AwayMillis) + int64(c.Ahead)*max(cfg.DeadlineMillis, cfg.AwayMillis) + slackMillis
-	return lc.now()-c.At <= limit || lc.unhealthyAt[len(lc.w.Servers)] >= c.At
+	return lc.now()-c.At <= limit || lc.unhealthyAt[len(lc.w.Servers)] >= c.At || lc.blockedAt >= c.At
 }
 
 // checkPending fails the run if a pending call is overdue: past the hard limit, or past its deadline
@@ -116,7 +117,7 @@ func (lc *livenessChecker) markUnhealthy(i int) {
 // lastUnhealthy returns when the router or a server of the call's keys was last unhealthy, in ms. A router
 // that suspects it was replaced counts as unhealthy, because it makes calls wait.
 func (lc *livenessChecker) lastUnhealthy(c *oracle.Call) int64 {
-	last := max(lc.unhealthyAt[len(lc.w.Servers)], lc.routerDoubtAt, lc.gatedByRunAt)
+	last := max(lc.unhealthyAt[len(lc.w.Servers)], lc.routerDoubtAt, lc.gatedByRunAt, lc.blockedAt)
 	// At the gate, the call may have waited for requests on any key. After a move, any server may have had a
 	// replica.
 	if lc.gatedAt >= c.At || c.Key != oracle.AllKeys && lc.movedAt >= c.At {
@@ -157,6 +158,9 @@ func (lc *livenessChecker) sampleHealth() {
 	}
 	if v.Gated {
 		lc.gatedAt = now
+	}
+	if v.LocksAll || lc.p.Scripts && v.Gated && v.LongScripts > 0 {
+		lc.blockedAt = now
 	}
 	if v.Gated && v.Slicing {
 		lc.gatedByRunAt = now

@@ -26,6 +26,7 @@ const contendedCalls = 8
 //   - The router was paused. It may not know whether it was replaced, or may not have read the responses
 //     that arrived meanwhile, which then look late.
 //   - The record is corrupt, in runs that injected corruption.
+//   - A long script made all databases wait, in runs with a threshold for BUSY.
 //
 // A router whose journal has failed, or that is not serving, is unhealthy. A server that has just returned
 // does not count as connected throughout.
@@ -41,6 +42,10 @@ func (lc *livenessChecker) checkRefusal(c *oracle.Call) {
 	switch c.Fault {
 	case fault.Busy, fault.NoBuffer:
 		if c.Ahead+lc.calls.issued[c.Key]-c.Before >= contendedCalls || lc.out.Seen[stateForeign] > 0 {
+			return
+		}
+	case fault.ScriptBusy, fault.FunctionBusy:
+		if lc.p.BusyMillis > 0 && lc.blockedAt >= c.At {
 			return
 		}
 	case fault.Corrupt:

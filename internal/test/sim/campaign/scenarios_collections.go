@@ -22,7 +22,7 @@ var collectionScenarios = []faultSpec{
 }
 
 // One step in collectionScenarioOneIn is followed by a scenario.
-const collectionScenarioOneIn = 46
+const collectionScenarioOneIn = 32
 
 // runCollections follows a step with calls on collections, or a scenario.
 func (r *run) runCollections(s *Step) {

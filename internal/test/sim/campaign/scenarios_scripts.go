@@ -5,13 +5,14 @@ import (
 
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/test/sim"
+	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
 func init() {
 	collectionScenarios = append(collectionScenarios,
-		faultSpec{"long scripts contend for keys, memory and listings", []faultClass{rowClients}, 4, onScripts(contendingScripts)},
+		faultSpec{"long scripts contend for keys, memory and listings", []faultClass{rowClients}, 15, onScripts(contendingScripts)},
 		faultSpec{"random long scripts and faults", []faultClass{rowRouter, rowKill, rowPartition}, 2, onScripts(randomEventsOnCollections)},
-		faultSpec{"keys expire during a long script", []faultClass{rowClients, rowDelete}, 1, onScripts(expiryDuringScript)})
+		faultSpec{"keys expire during a long script", []faultClass{rowClients, rowDelete}, 3, onScripts(expiryDuringScript)})
 }
 
 // onScripts is like onCollections, for runs with long scripts. Most random requests are then such scripts.
@@ -65,14 +66,15 @@ func (c *collectionScenario) passTick() {
 	c.r.invariants.checkAll()
 }
 
-// expiryDuringScript lets two keys expire while a script holds the first, and has yet to ask for the second.
+// expiryDuringScript lets two keys expire between the reads or listings of a script.
 func expiryDuringScript(c *collectionScenario) bool {
 	c.ask(0, "set", "c1", "e0")
 	c.ask(0, "pexpire", "c0", "30")
 	c.ask(0, "pexpire", "c1", "70")
 	work := statement("work", "110")
-	second := pick(c.rng, statement("type", "c1"), statement("type", "c1"), statement("keys"), statement("dbsize"))
-	sent := c.call(0, asProgram, statement("type", "c0"), work, work, work, work, work, work, second, statement("type", "c0"))
+	reads := []oracle.Statement{statement("type", "c0"), statement("keys"), statement("dbsize"), statement("type", "c1")}
+	first, second := pick(c.rng, reads[:3]...), pick(c.rng, reads[1:]...)
+	sent := c.call(0, asProgram, first, work, work, work, work, work, work, second, first)
 	c.awaitReplies()
 	return sent
 }

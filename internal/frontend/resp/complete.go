@@ -11,29 +11,29 @@ import (
 // body is the response's payload and is valid only during the call. The exception is a large value:
 // then body is r.Value, which the session keeps without copying.
 //
-// Complete reports whether such a large value is next to be sent. If so, it stays reserved in the
-// core's memory budget for values until it is sent. If not, the caller must release the reservation
+// If such a large value is next to be sent, Complete returns how many of its bytes stay reserved in the
+// core's memory budget for values until then. The caller must release the rest of the reservation
 // at once. Otherwise a value queued behind an earlier reply could keep the core from reading the
 // value of that reply.
-func (s *Session) Complete(r *step.Reply, body []byte) (reserved bool) {
+func (s *Session) Complete(r *step.Reply, body []byte) (reserved int) {
 	seq, part := r.Tag>>partBits, int(r.Tag&partMask)
 	if !s.replies.contains(seq) {
-		return false
+		return 0
 	}
 	sl := s.replies.at(seq)
 	if sl.done || sl.barrier {
-		return false
+		return 0
 	}
 	if sl.stream != nil {
 		s.completeSlice(seq, response{r, body, sl})
-		return false
+		return 0
 	}
 	if s.Blocked() {
 		s.endWait(sl, r)
 	}
 	if m := s.requests.multiRound; m != nil {
 		if !m.handleResponse(r, part, body) {
-			return false
+			return 0
 		}
 	} else if r.Code != step.ReplyFault {
 		s.stats.countLookups(r)
@@ -43,31 +43,31 @@ func (s *Session) Complete(r *step.Reply, body []byte) (reserved bool) {
 	}
 	if r.Snapshot != 0 && sl.cmd.render == nil {
 		sl.stream = &replyStream{snapshot: r.Snapshot, kind: r.Code, total: r.N}
-		return false
+		return 0
 	}
 	return s.finishCommand(seq, response{r, body, sl})
 }
 
 // finishCommand renders the reply of a command whose last response has arrived. If the command is
 // the oldest, its reply and the finished ones behind it move to the output.
-func (s *Session) finishCommand(seq uint64, res response) (reserved bool) {
+func (s *Session) finishCommand(seq uint64, res response) (reserved int) {
 	q, sl := &s.replies, res.slot
 	s.requests.window.inFlight -= int(sl.values)
 	if sl.cmd.atomic {
 		s.requests.overlap.finish(sl)
 	}
-	reserved = res.Value != nil && res.Code == command.Bulk && !sl.suppress && sl.cmd.relaysReply()
-	if reserved {
+	if res.Value != nil && res.Code == command.Bulk && !sl.suppress && sl.cmd.relaysReply() {
 		sl.shared = res.body
 	}
 	if seq != q.head {
 		sl.buf, sl.done = s.render(q.getBuffer(), res), true
 		q.queuedBytes += len(sl.buf) + len(sl.shared)
 		s.dispatcher.barrier.commandFinished(sl.cmd, seq)
-		return false
+		return 0
 	}
 	q.out = s.render(q.out, res)
-	q.appendShared(sl.shared, reserved)
+	q.appendShared(sl.shared, true)
+	reserved = len(sl.shared)
 	q.pop()
 	q.drainFinished()
 	return reserved
@@ -93,8 +93,10 @@ func (s *Session) render(b []byte, res response) []byte {
 	case len(out) <= maxIdleBuffer:
 		return append(b, out...)
 	}
-	sl.shared = out[:len(out)-len("\r\n")] // appendShared adds the terminator
-	return b
+	out = out[:len(out)-len("\r\n")] // appendShared adds the terminator
+	unreserved := max(0, len(out)-len(res.Value))
+	sl.shared = out[unreserved:]
+	return append(b, out[:unreserved]...)
 }
 
 // Committed releases the reply that waits for Host.AwaitCommit.

@@ -2,8 +2,11 @@ package resp
 
 import (
 	"fmt"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
+	"weak"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
@@ -23,12 +26,39 @@ func TestLongRepliesAreCopiedOnce(t *testing.T) {
 		for range elements {
 			reply.Value = (&command.Reply{Kind: command.Bulk, Bytes: []byte(value)}).Append(reply.Value)
 		}
-		if n := allocs.Of(func() { r.s.Complete(&reply, reply.Value) }); n > elements*size*3/2 {
+		reserved := 0
+		if n := allocs.Of(func() { reserved = r.s.Complete(&reply, reply.Value) }); n > elements*size*3/2 {
 			t.Errorf("reply %d allocated %d bytes", seq, n)
+		}
+		if reserved > len(reply.Value) || (reserved >= elements*size) != (seq == 0) {
+			t.Errorf("reply %d keeps %d of %d bytes reserved", seq, reserved, len(reply.Value))
 		}
 		want = fmt.Sprintf("*%d\r\n", elements) + strings.Repeat(fmt.Sprintf("$%d\r\n%s\r\n", size, value), elements) + want
 	}
 	if r.collect(); r.takeOutput() != want {
 		t.Error("the replies are damaged or out of order")
 	}
+}
+
+func TestInputBufferOfLongCommandIsReleased(t *testing.T) {
+	r := newRig(nil)
+	value := strings.Repeat("v", maxConsumedBytes)
+	request := encodeCommand("MSET", "a", value, "b", value)
+	r.s.Feed(request[:1], nil)
+	buffer := weak.Make(&r.s.Feed(request[1:], nil)[0].Statements[0].Keys[0][0])
+	if runtime.GC(); buffer.Value() != nil {
+		t.Error("the session still refers to the buffer")
+	}
+	runtime.KeepAlive(r)
+}
+
+func TestTooManyKeysNeverReachTheCore(t *testing.T) {
+	const keys = 10
+	r := newRig(func(l *Limits) { l.MaxTransaction = keys * statementKeyBytes })
+	del := slices.Repeat([]string{"DEL"}, 2+keys)
+	refusal := "-" + transactionLimitText(keys*statementKeyBytes) + "\r\n"
+	expect(t, r.call(del[1:]...), ":0\r\n")
+	expect(t, r.call(del...), refusal)
+	r.call("MULTI")
+	expect(t, r.call(del...), refusal)
 }

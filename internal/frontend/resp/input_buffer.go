@@ -64,6 +64,19 @@ func (b *inputBuffer) compact() {
 	}
 }
 
+// maxConsumedBytes is how much parsed input a buffer may keep. No budget counts it.
+const maxConsumedBytes = 1 << 20
+
+// releaseConsumed moves the unparsed bytes to a new buffer after a long command, and reports whether it did.
+func (b *inputBuffer) releaseConsumed() bool {
+	rest := b.unparsed()
+	if b.start <= maxConsumedBytes || len(rest) > maxIdleBuffer {
+		return false
+	}
+	b.buf, b.start = append([]byte(nil), rest...), 0
+	return true
+}
+
 // detachLargeValues lets the core keep the large values in batch without copying them. They point
 // into the buffer, so the unparsed bytes move to a new one. If those are longer than the values, it
 // copies the values instead.

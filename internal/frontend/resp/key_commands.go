@@ -31,6 +31,10 @@ func (h *keyHandler) execute(c *call) {
 		c.fail(text)
 		return
 	}
+	if c.hasTooManyKeys() {
+		c.fail(transactionLimitText(c.client.limits.MaxTransaction))
+		return
+	}
 	if cmd.keyCommand == command.Watch {
 		a.N = command.BoolToInt(!h.tx.watching) // 1 for the first WATCH, which clears earlier watches
 		h.tx.watching = true
@@ -50,6 +54,20 @@ func (h *keyHandler) execute(c *call) {
 		op, c.client.wait = step.OpBlocking, waiting
 	}
 	c.submit(op, nil).Statements = []step.Statement{p}
+}
+
+// statementKeyBytes is the memory that each key of a command takes before the core counts it.
+const statementKeyBytes = 320
+
+// hasTooManyKeys reports whether the command's statement would exceed Limits.MaxTransaction.
+func (c *call) hasTooManyKeys() bool {
+	left := c.client.limits.MaxTransaction / statementKeyBytes
+	if len(c.argv) > left {
+		for range c.cmd.KeyIndexes(c.argv) {
+			left--
+		}
+	}
+	return left < 0
 }
 
 // submitOnKey submits a parsed single-key command.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/spec"
+	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
@@ -217,7 +218,7 @@ func (p *parser) parseBulkBody(b []byte) parseResult {
 		if len(b)-p.pos < p.need+2 {
 			return parseIncomplete
 		}
-		p.args = append(p.args, span{p.pos, p.pos + p.need})
+		p.args = append(step.Grow(p.args, 1), span{p.pos, p.pos + p.need})
 		p.pos += p.need + 2
 	}
 	p.left--
@@ -238,6 +239,7 @@ func (p *parser) arguments(b []byte, argv [][]byte) [][]byte {
 	if p.inline != nil {
 		return append(argv, p.inline...)
 	}
+	argv = step.Grow(argv, len(p.args))
 	for _, s := range p.args {
 		argv = append(argv, b[s.from:s.to:s.to])
 	}

@@ -211,6 +211,9 @@ func (s *Session) parseBuffered() {
 	before := len(s.requests.batch)
 	s.input.start += s.parse(s.input.unparsed())
 	s.input.detachLargeValues(s.requests.batch[before:])
+	if s.input.releaseConsumed() {
+		s.argv, s.dispatcher.handlers.keys.args.Value = nil, nil // they point into the buffer
+	}
 }
 
 // parse executes the commands in b and returns the number of bytes consumed.

@@ -143,9 +143,16 @@ func (h *transactionHandler) queue(c *call) {
 	c.reply(append(c.buffer(), "+QUEUED\r\n"...))
 }
 
+func transactionLimitText(limit int) string {
+	return fmt.Sprintf("ERR the transaction needs more memory than the limit of %d bytes (--transaction-budget)", limit)
+}
+
 // add stores a command, and returns an error reply or "".
 func (h *transactionHandler) add(c *call) string {
 	m := &h.tx
+	if c.hasTooManyKeys() {
+		return transactionLimitText(c.client.limits.MaxTransaction)
+	}
 	argv, size := cloneArgv(c.argv) // the input buffer is reused
 	it := queuedCommand{cmd: c.cmd, argv: argv}
 	m.db = h.bind(c.client, &it, m.db)
@@ -156,10 +163,10 @@ func (h *transactionHandler) add(c *call) string {
 	case m.migrates && it.stmt != nil: // it would run before the MIGRATE
 		return "ERR migrate must follow all other commands on keys in its transaction"
 	case m.memory > limit:
-		return fmt.Sprintf("ERR the transaction needs more memory than the limit of %d bytes (--transaction-budget)", limit)
+		return transactionLimitText(limit)
 	}
 	m.writes, m.migrates = m.writes || it.writes(), m.migrates || c.cmd.inMulti == afterStep && c.cmd.HasKeys()
-	m.commands = append(slices.Grow(m.commands, max(0, usualCommands-len(m.commands))), it)
+	m.commands = append(step.Grow(m.commands, max(1, usualCommands-len(m.commands))), it)
 	return ""
 }
 

@@ -147,14 +147,14 @@ func (c *Conn) publishLocked() {
 func (c *Conn) Reply(r *step.Reply, body []byte) {
 	c.mu.Lock()
 	blocked := c.mu.session.Blocked()
-	counts := c.mu.session.Complete(r, body)
+	reserved := c.mu.session.Complete(r, body)
 	if blocked {
 		c.server.gate.requireLatestRound(c)
 		c.publishLocked()
 	}
 	c.mu.Unlock()
-	if !counts && r.Value != nil {
-		c.server.cfg.Engine.Freed(len(r.Value))
+	if reserved < len(r.Value) {
+		c.server.cfg.Engine.Freed(len(r.Value) - reserved)
 	}
 }
 

@@ -23,7 +23,10 @@ import (
 //   - expired_keys counts a key when the servers remove it, up to a minute after it expires. A key
 //     that is overwritten or deleted before then is not counted.
 type infoHandler struct {
-	host    StatsHost
+	host interface {
+		Clock
+		StatsHost
+	}
 	cluster *clusterHandler
 }
 
@@ -43,7 +46,7 @@ func (h *infoHandler) info(c *call) {
 		return all || slices.Contains(wanted, name) || defaults && !slices.Contains(nonDefaultSections, name)
 	}
 	var b []byte
-	for _, sec := range f.sections(c.client.cluster, h.cluster.roleFields(c.client.cluster)) {
+	for _, sec := range f.sections(h.host.WallMicros(), c.client.cluster, h.cluster.roleFields(c.client.cluster)) {
 		if picks(sec.name) {
 			b = sec.append(b)
 		}
@@ -102,7 +105,7 @@ func (sec *infoSection) append(b []byte) []byte {
 }
 
 // sections returns the sections of INFO in Redis' order, with the fields that clients and tools look for.
-func (f *ServerInfo) sections(cluster *Cluster, role []Setting) []infoSection {
+func (f *ServerInfo) sections(wallMicros int64, cluster *Cluster, role []Setting) []infoSection {
 	c := f.Counters
 	n := func(v int64) string { return strconv.FormatInt(v, 10) }
 	loading := "0"
@@ -114,7 +117,7 @@ func (f *ServerInfo) sections(cluster *Cluster, role []Setting) []infoSection {
 			{"redis_version", ServerVersion}, {"redis_git_sha1", "00000000"}, {"redis_git_dirty", "0"},
 			{"redis_mode", cluster.mode()}, {"os", "Linux"}, {"arch_bits", strconv.Itoa(strconv.IntSize)},
 			{"process_id", strconv.Itoa(f.ProcessID)}, {"run_id", f.RunID}, {"tcp_port", strconv.Itoa(f.TCPPort)},
-			{"uptime_in_seconds", n(f.UptimeSeconds)}, {"uptime_in_days", n(f.UptimeSeconds / 86400)},
+			{"server_time_usec", n(wallMicros)}, {"uptime_in_seconds", n(f.UptimeSeconds)}, {"uptime_in_days", n(f.UptimeSeconds / 86400)},
 			{"hz", "10"}, {"configured_hz", "10"}, {"executable", "router"}, {"config_file", ""},
 		}},
 		{"clients", []Setting{
@@ -126,6 +129,8 @@ func (f *ServerInfo) sections(cluster *Cluster, role []Setting) []infoSection {
 			{"used_memory_rss", n(f.Resident)}, {"used_memory_rss_human", humanBytes(f.Resident)},
 			{"used_memory_peak", n(f.PeakResident)}, {"used_memory_peak_human", humanBytes(f.PeakResident)},
 			{"used_memory_peak_perc", fmt.Sprintf("%.2f%%", 100*float64(f.Resident)/float64(max(f.PeakResident, 1)))},
+			{"used_memory_dataset", n(f.DataBytes)},
+			{"used_memory_lua", "0"}, {"used_memory_lua_human", "0B"}, // no interpreter outlives its script
 			{"total_system_memory", n(f.MemoryLimit)}, {"total_system_memory_human", humanBytes(f.MemoryLimit)},
 			{"maxmemory", n(f.Limit.Bytes)}, {"maxmemory_human", humanBytes(f.Limit.Bytes)},
 			{"maxmemory_policy", f.Limit.Policy.String()}, {"mem_fragmentation_ratio", fmt.Sprintf("%.2f", float64(f.Resident)/float64(max(f.UsedMemory, 1)))}, {"mem_allocator", "go"},
@@ -133,6 +138,7 @@ func (f *ServerInfo) sections(cluster *Cluster, role []Setting) []infoSection {
 		}},
 		{"persistence", []Setting{
 			{"loading", loading}, {"async_loading", "0"}, {"rdb_changes_since_last_save", "0"},
+			{"rdb_last_save_time", n(wallMicros / 1e6)}, // as LASTSAVE
 			{"rdb_bgsave_in_progress", "0"}, {"rdb_last_bgsave_status", "ok"}, {"aof_enabled", "1"},
 			{"aof_rewrite_in_progress", "0"}, {"aof_last_bgrewrite_status", "ok"}, {"aof_last_write_status", "ok"},
 		}},
@@ -141,7 +147,7 @@ func (f *ServerInfo) sections(cluster *Cluster, role []Setting) []infoSection {
 			{"instantaneous_ops_per_sec", n(f.OpsPerSecond)}, {"total_net_input_bytes", n(f.NetInput)},
 			{"total_net_output_bytes", n(f.NetOutput)}, {"instantaneous_input_kbps", kilobytes(f.InputPerSecond)},
 			{"instantaneous_output_kbps", kilobytes(f.OutputPerSecond)}, {"rejected_connections", n(f.RejectedConnections)},
-			{"expired_subkeys", n(f.ExpiredFields)},
+			{"expired_subkeys", n(f.ExpiredFields)}, {"evicted_clients", "0"}, // there is no maxmemory-clients
 			{"expired_keys", n(f.ExpiredKeys)}, {"evicted_keys", n(f.EvictedKeys)}, {"keyspace_hits", n(c.hits)},
 			{"keyspace_misses", n(c.misses)}, {"pubsub_channels", n(f.Channels)}, {"pubsub_patterns", n(f.Patterns)},
 			{"pubsubshard_channels", n(f.ShardChannels)}, {"tracking_total_keys", n(f.TrackedKeys)},

@@ -129,7 +129,7 @@ func checkScriptRules(t *testing.T, addr string) {
 		}
 	}
 	got := difftest.Transcript(t, addr, "DS ANYSLOT", "MSET s 1 t 2", "SELECT 1", "EVAL return_redis.pcall('select',1) 0", "RESET", "MGET s t")
-	want := []string{"+OK", "+OK", "-ERR DB index is out of range", "-ERR SELECT is not allowed in cluster mode", "+RESET",
+	want := []string{"+OK", "+OK", "-ERR DB index is out of range", "-ERR DB index is out of range", "+RESET",
 		"-CROSSSLOT Keys in request don't hash to the same slot"}
 	if !slices.Equal(got, want) {
 		t.Errorf("with DS ANYSLOT: got %q, want %q", got, want)

@@ -7,6 +7,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
+	"github.com/distributedstorage/ds/internal/command/script"
 	"github.com/distributedstorage/ds/internal/frontend/respserver"
 )
 
@@ -32,7 +33,7 @@ func (r *Router) newClientPort(changes []respserver.Change, code map[string]stri
 		cfg.Changed, cfg.Change = changes, (&Leadership{Journal: j}).saveChange
 	}
 	cfg.Cluster = r.clusterConfig()
-	cfg.LogLevel = redisLevel(r.cfg.Log.Level())
+	cfg.LogLevel, cfg.LogScript = redisLevel(r.cfg.Log.Level()), r.logScript
 	if r.cfg.RequestBytes > 0 {
 		cfg.RequestBytes = r.cfg.RequestBytes
 	}
@@ -72,6 +73,19 @@ func redisLevel(l zapcore.Level) string {
 		return "notice"
 	}
 	return "warning"
+}
+
+var scriptLogLevels = [...]zapcore.Level{
+	script.LogDebug: zapcore.DebugLevel, script.LogVerbose: zapcore.DebugLevel,
+	script.LogNotice: zapcore.InfoLevel, script.LogWarning: zapcore.WarnLevel,
+}
+
+// logScript writes the lines of redis.log. Their text is a field, so that all lines of a level share one rate
+// limit, and none can pass for a line of the router.
+func (r *Router) logScript(name string, lines script.Log) {
+	for _, line := range lines {
+		r.log.Log(scriptLogLevels[line.Level], "a script called redis.log", zap.String("script", name), zap.String("text", line.Text))
+	}
 }
 
 // observeClient logs client connection events, and counts the connections that the port closed. The port

@@ -1,56 +1,69 @@
 package script
 
-// Cache holds the compiled scripts for EVALSHA. Scripts added by SCRIPT LOAD are pinned, so a client never
-// has to load them again. The others are evicted in LRU order when the total source size exceeds the limit.
+import "container/list"
+
+// Cache holds the scripts for EVALSHA. It evicts compiled scripts in LRU order. The source of a script from
+// SCRIPT LOAD is pinned, and compiled again when it is needed, so a client never has to load it again.
 //
 // It also holds the function libraries. Those and the pinned scripts are durable: see cache_rows.go.
 type Cache struct {
-	limit      int
-	size       int
-	pinnedSize int // the part of size that is pinned
-	entries    map[string]*cacheEntry
-	clock      int64
-	libraries  Libraries
-	unsaved    Delta
+	limit        int
+	pinnedSize   int
+	compiledSize int
+	entries      map[string]*cacheEntry
+	compiled     list.List // of *Script, the most recently used first
+	libraries    Libraries
+	unsaved      Delta
 }
 
 type cacheEntry struct {
 	source   string
-	script   *Script // nil until the first use of a restored script
-	lastUsed int64   // value of Cache.clock at the last use
-	pinned   bool    // loaded by SCRIPT LOAD; never evicted
+	compiled *list.Element // may be nil if the script is pinned
+	pinned   bool
 }
 
-// CacheBytes is the limit on the total source size in a Cache. The compiled scripts use about 20 times as
-// much memory.
-const CacheBytes = 4 << 20
+// CacheBytes limits the pinned scripts. The compiled scripts may use twice as much memory.
+const CacheBytes = 16 << 20
 
-// NewCache returns an empty cache for limit bytes of source code.
+// cacheEntryBytes is the memory of a cached script beside its source and its program.
+const cacheEntryBytes = 128
+
+func (k *cacheEntry) size() int { return len(k.source) + cacheEntryBytes }
+
+func (s *Script) size() int { return s.program.Size() + 2*cacheEntryBytes }
+
+// NewCache returns an empty cache with a limit such as CacheBytes.
 func NewCache(limit int) *Cache { return &Cache{limit: limit, entries: map[string]*cacheEntry{}} }
 
 // Find returns the script with the given lower-case SHA-1, or nil.
 func (c *Cache) Find(sha string) *Script {
 	k := c.entries[sha]
-	if k == nil {
+	switch {
+	case k == nil:
 		return nil
+	case k.compiled != nil:
+		c.compiled.MoveToFront(k.compiled)
+		return k.compiled.Value.(*Script)
 	}
-	c.clock++
-	k.lastUsed = c.clock
-	if k.script == nil {
-		k.script, _ = Compile([]byte(k.source)) // it compiled when it was loaded
+	s, _ := Compile([]byte(k.source))
+	if s != nil {
+		c.Add(s)
 	}
-	return k.script
+	return s
 }
 
 // Add caches a script without pinning it.
 func (c *Cache) Add(s *Script) {
-	if c.Find(s.SHA) != nil {
+	k := c.entries[s.SHA]
+	if k == nil {
+		k = &cacheEntry{}
+		c.entries[s.SHA] = k
+	} else if k.compiled != nil {
 		return
 	}
-	c.clock++
-	c.entries[s.SHA] = &cacheEntry{source: s.source, script: s, lastUsed: c.clock}
-	c.size += len(s.source)
-	for c.size > c.limit && c.evictOldest() {
+	k.source, k.compiled = s.source, c.compiled.PushFront(s)
+	for c.compiledSize += s.size(); c.compiledSize > 2*c.limit && c.compiled.Len() > 1; {
+		c.evictOldest()
 	}
 }
 
@@ -59,29 +72,22 @@ func (c *Cache) Add(s *Script) {
 func (c *Cache) Load(s *Script) bool {
 	c.Add(s)
 	k := c.entries[s.SHA]
-	if !k.pinned && c.pinnedSize+len(s.source) <= c.limit {
+	if !k.pinned && c.pinnedSize+k.size() <= c.limit {
 		k.pinned = true
-		c.pinnedSize += len(s.source)
+		c.pinnedSize += k.size()
 		c.unsaved.put(scriptRow+s.SHA, s.source)
 	}
 	return k.pinned
 }
 
-// evictOldest evicts the least recently used unpinned script, and reports whether there was one. It never
-// evicts the most recently used script.
-func (c *Cache) evictOldest() bool {
-	var oldest *cacheEntry
-	for _, k := range c.entries {
-		if !k.pinned && k.lastUsed < c.clock && (oldest == nil || k.lastUsed < oldest.lastUsed) {
-			oldest = k
-		}
+func (c *Cache) evictOldest() {
+	s := c.compiled.Remove(c.compiled.Back()).(*Script)
+	c.compiledSize -= s.size()
+	if k := c.entries[s.SHA]; k.pinned {
+		k.compiled = nil
+	} else {
+		delete(c.entries, s.SHA)
 	}
-	if oldest == nil {
-		return false
-	}
-	delete(c.entries, oldest.script.SHA)
-	c.size -= len(oldest.source)
-	return true
 }
 
 // Len returns the number of cached scripts.
@@ -95,5 +101,6 @@ func (c *Cache) Flush() {
 		}
 	}
 	clear(c.entries)
-	c.size, c.pinnedSize = 0, 0
+	c.compiled.Init()
+	c.compiledSize, c.pinnedSize = 0, 0
 }

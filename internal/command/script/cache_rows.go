@@ -64,7 +64,7 @@ func (c *Cache) Restore(rows map[string]string) {
 		source := rows[row]
 		if sha, ok := strings.CutPrefix(row, scriptRow); ok {
 			c.entries[sha] = &cacheEntry{source: source, pinned: true}
-			c.size, c.pinnedSize = c.size+len(source), c.pinnedSize+len(source)
+			c.pinnedSize += c.entries[sha].size()
 		} else if name, ok := strings.CutPrefix(row, libraryRow); ok {
 			l, text := CompileLibrary(source)
 			if text == "" {

@@ -28,6 +28,9 @@ func (s Libraries) Find(function string) *Script { return s.functions[strings.To
 // Has reports whether the set has a library with this name.
 func (s Libraries) Has(name string) bool { return s.byName[name] != nil }
 
+// Named returns the library with this name, or nil.
+func (s Libraries) Named(name string) *Library { return s.byName[name] }
+
 // Count returns the numbers of libraries and functions.
 func (s Libraries) Count() (libraries, functions int) { return len(s.byName), len(s.functions) }
 

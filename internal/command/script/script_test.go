@@ -74,10 +74,10 @@ func TestReplySizeIsLimited(t *testing.T) {
 }
 
 func TestCache(t *testing.T) {
-	c := NewCache(100)
+	c := NewCache(35_000) // for three sources, and for three compiled scripts
 	var codes []*Script
 	for i := range 5 {
-		code, text := Compile([]byte(fmt.Sprintf("return %-23d", i))) // 30 bytes
+		code, text := Compile([]byte(fmt.Sprintf("return %-9000d", i)))
 		if text != "" {
 			t.Fatal(text)
 		}
@@ -95,13 +95,13 @@ func TestCache(t *testing.T) {
 			t.Errorf("script %d is pinned: %v", i, got)
 		}
 	}
-	for i, want := range []bool{true, true, true, true, false} { // the most recently used script is kept too
+	for i, want := range []bool{true, true, true, false, false} { // compiling the first three evicts the fourth
 		if got := c.Find(codes[i].SHA) != nil; got != want {
 			t.Errorf("after pinning, script %d is cached: %v", i, got)
 		}
 	}
 	c.Flush()
-	if c.Find(codes[0].SHA) != nil || c.size != 0 || !c.Load(codes[3]) {
+	if c.Find(codes[0].SHA) != nil || c.compiledSize != 0 || !c.Load(codes[3]) {
 		t.Error("Flush did not empty the cache")
 	}
 }

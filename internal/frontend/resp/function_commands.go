@@ -95,9 +95,9 @@ func parseFunctionRestore(args [][]byte) (change libraryChange, text string) {
 // change runs FUNCTION LOAD, DELETE, FLUSH or RESTORE.
 func (h *functionHandler) change(c *call) {
 	change, loaded, text := parseLibraryChange(c.cmd, c.argv[2:])
+	var next script.Libraries
 	if text == "" {
 		h.host.WithScripts(func(cache *script.Cache) {
-			var next script.Libraries
 			if next, text = change(cache.Libraries()); text == "" {
 				cache.SetLibraries(next)
 			}
@@ -107,6 +107,7 @@ func (h *functionHandler) change(c *call) {
 	case text != "":
 		c.fail(text)
 	case loaded != "":
+		h.host.LogScript(loaded, next.Named(loaded).Log)
 		c.reply(appendBulkString(c.buffer(), loaded))
 	default:
 		c.ok()

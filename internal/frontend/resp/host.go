@@ -118,6 +118,8 @@ type RouterHost interface {
 type ScriptHost interface {
 	// WithScripts calls use with exclusive access to the cache.
 	WithScripts(use func(c *script.Cache))
+	// LogScript writes the lines of a script, function or library to the log.
+	LogScript(name string, lines script.Log)
 }
 
 // SlowLogHost provides the slow log that all sessions share.

@@ -132,6 +132,8 @@ func (h *testHost) Unpause() { h.pause = 0 }
 
 func (h *testHost) WithScripts(use func(c *script.Cache)) { use(h.scripts) }
 
+func (h *testHost) LogScript(string, script.Log) {}
+
 func (h *testHost) ReportSuspicious(_ step.ConnID, of Suspicion) { h.suspects = append(h.suspects, of) }
 
 const testNow = 1_700_000_000_000

@@ -24,7 +24,7 @@ type scriptHandler struct {
 	tracking *trackingHandler
 }
 
-const errScriptCacheFull = "ERR the script cache is full: scripts added by SCRIPT LOAD are limited to 4 MiB in total; run SCRIPT FLUSH to free it"
+const errScriptCacheFull = "ERR the script cache is full: scripts added by SCRIPT LOAD are limited to 16 MiB in total; run SCRIPT FLUSH to free it"
 
 // eval submits a script as one atomic statement.
 func (h *scriptHandler) eval(c *call) {
@@ -39,6 +39,7 @@ func (h *scriptHandler) eval(c *call) {
 
 // renderEval applies the side effects of the script that has finished, and relays its result.
 func (h *scriptHandler) renderEval(b []byte, res response) []byte {
+	h.writeLog(res.slot.script)
 	if !res.failed() && (res.Code != command.Error || res.slot.script.FailedWith(res.Text+string(res.body))) {
 		if res.Hits+res.Misses == 0 {
 			h.tracking.untrackScriptKeys()
@@ -46,6 +47,13 @@ func (h *scriptHandler) renderEval(b []byte, res response) []byte {
 		h.applyEffects(res.slot.script)
 	}
 	return res.appendAsReply(b)
+}
+
+// writeLog passes on what a statement's last run has logged, whatever its outcome.
+func (h *scriptHandler) writeLog(s command.Script) {
+	if c, ok := s.(*script.Call); ok && len(c.Log) > 0 {
+		h.host.LogScript(c.Script.Name(), c.Log)
+	}
 }
 
 // applyEffects applies the side effects of a finished script: it counts the script's commands, logs its ACL

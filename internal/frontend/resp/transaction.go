@@ -289,6 +289,11 @@ func (h *transactionHandler) unwatch(c *call) {
 // commands that the session runs itself.
 func (h *transactionHandler) renderExec(b []byte, res response) []byte {
 	items, sl, body := res.slot.queued, res.slot, res.body
+	for i := range items {
+		if p := items[i].stmt; p != nil {
+			h.scripts.writeLog(p.Script)
+		}
+	}
 	switch {
 	case res.failed():
 		return res.appendFailure(b)

@@ -24,6 +24,13 @@ func (h *host) WithScripts(use func(c *script.Cache)) {
 	}
 }
 
+// LogScript implements resp.Host.
+func (h *host) LogScript(name string, lines script.Log) {
+	if h.cfg.LogScript != nil {
+		h.cfg.LogScript(name, lines)
+	}
+}
+
 // StoresCode implements resp.Host.
 func (h *host) StoresCode() bool { return h.cfg.CodeStore != nil }
 

@@ -5,6 +5,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/command/script"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/frontend/resp"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
@@ -83,6 +84,8 @@ type Config struct {
 	ConfirmLeadership func(yes func())
 	// Observe, if not nil, receives connection events. It must not block.
 	Observe func(Event)
+	// LogScript, if not nil, receives the lines of redis.log. It must not block.
+	LogScript func(name string, lines script.Log)
 
 	reapInterval time.Duration // period of the reaper
 }

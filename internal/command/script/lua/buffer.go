@@ -77,11 +77,8 @@ func stringValue(s string) Value { return Value{o: &str{s: s}} }
 
 // String returns a copy of s as a Value. The copy does not keep a larger string in memory.
 func (vm *VM) String(s string) Value {
-	switch len(s) {
-	case 0:
-		return emptyString
-	case 1:
-		return characters[s[0]]
+	if len(s) <= maxShortBytes {
+		return vm.shortString(s)
 	}
 	vm.ChargeBytes(stringBytes + heapSize(len(s)))
 	var b strings.Builder
@@ -90,10 +87,38 @@ func (vm *VM) String(s string) Value {
 	return stringValue(b.String())
 }
 
+// Short strings recur, such as the field names of decoded objects. Once a run has made as many as a
+// recentStrings holds, it reuses those that it finds there.
+const maxShortBytes = 32
+
+type recentStrings [64]*str
+
+func (vm *VM) shortString(s string) Value {
+	switch len(s) {
+	case 0:
+		return emptyString
+	case 1:
+		return characters[s[0]]
+	}
+	i := (len(s) + 3*int(s[0]) + 7*int(s[len(s)/2]) + 17*int(s[len(s)-1])) % len(vm.recent)
+	if vm.recent != nil && vm.recent[i] != nil && vm.recent[i].s == s {
+		return Value{o: vm.recent[i]}
+	}
+	vm.ChargeBytes(stringBytes + heapSize(len(s)))
+	made := &str{s: strings.Clone(s)}
+	if vm.recent != nil {
+		vm.recent[i] = made
+	} else if vm.shortStrings++; int(vm.shortStrings) == len(vm.recent) {
+		vm.Retain(len(vm.recent) * (8 + stringBytes + maxShortBytes))
+		vm.recent = new(recentStrings)
+	}
+	return Value{o: made}
+}
+
 // Bytes returns a copy of text as a string.
 func (vm *VM) Bytes(text []byte) Value {
-	if len(text) <= 1 {
-		return vm.String(string(text))
+	if len(text) <= maxShortBytes {
+		return vm.shortString(string(text))
 	}
 	vm.ChargeBytes(stringBytes + heapSize(len(text)))
 	var b strings.Builder
@@ -112,7 +137,7 @@ func (vm *VM) Substring(of Value, from, to int) Value {
 	if s.owner != nil {
 		owner = s.owner
 	}
-	if n := to - from; n <= 1 || n < len(owner.s)/2 && owner.mark != exempt {
+	if n := to - from; n <= maxShortBytes || n < len(owner.s)/2 && owner.mark != exempt {
 		return vm.String(s.s[from:to])
 	}
 	vm.ChargeBytes(stringBytes)
@@ -151,9 +176,17 @@ func (vm *VM) NewBuffer() Buffer {
 // Len returns the number of bytes in the buffer.
 func (b *Buffer) Len() int { return len(b.b) }
 
+func (b *Buffer) reserve(n int) {
+	if n > cap(b.b)-len(b.b) {
+		b.grow(n)
+	}
+}
+
+func (b *Buffer) grow(n int) { b.b = reallocate(b.vm, b.b, n) }
+
 // Add appends a string.
 func (b *Buffer) Add(s string) {
-	if b.b = grow(b.vm, b.b, len(s)); len(s) < bytesPerStep {
+	if b.reserve(len(s)); len(s) < bytesPerStep {
 		b.b = append(b.b, s...)
 	} else {
 		b.b = b.vm.AppendText(b.b, s)
@@ -161,7 +194,10 @@ func (b *Buffer) Add(s string) {
 }
 
 // AddByte appends a byte.
-func (b *Buffer) AddByte(c byte) { b.b = append(grow(b.vm, b.b, 1), c) }
+func (b *Buffer) AddByte(c byte) {
+	b.reserve(1)
+	b.b = append(b.b, c)
+}
 
 // AddNumber appends a number as AppendNumber does.
 func (b *Buffer) AddNumber(n float64, precision int) {

@@ -175,17 +175,19 @@ var literalEscapes = [256]string{'"': `\"`, '\\': `\\`, '\n': "\\\n", '\r': `\r`
 
 // AddQuoted appends s in double quotes, and replaces each byte that has an escape.
 func (b *Buffer) AddQuoted(s string, escapes *[256]string) {
-	b.b = append(grow(b.vm, b.b, len(s)+len(s)/16+2), '"')
-	for piece := range b.vm.Pieces(s, 16) {
-		from := 0
-		for i := range len(piece) {
-			if escape := escapes[piece[i]]; escape != "" {
-				b.Add(piece[from:i])
-				b.Add(escape)
-				from = i + 1
-			}
+	b.reserve(len(s) + len(s)/16 + 2)
+	b.AddByte('"')
+	for s != "" {
+		piece, n := s[:min(len(s), PieceBytes)], 0
+		for n < len(piece) && escapes[piece[n]] == "" {
+			n++
 		}
-		b.Add(piece[from:])
+		b.vm.Work(1 + n/64)
+		if b.Add(piece[:n]); n < len(piece) {
+			b.Add(escapes[piece[n]])
+			n++
+		}
+		s = s[n:]
 	}
 	b.AddByte('"')
 }

@@ -8,9 +8,11 @@ type VM struct {
 	main    thread
 	nesting int    // number of active calls from Go, each of which uses Go's stack
 	thrown  *Error // the error that is propagating to try
-	lastID  uint32
 	random  uint64
 	spare   []byte // see NewBuffer
+	recent  *recentStrings
+
+	lastID, shortStrings uint32
 
 	Globals    *Table // a result of Library
 	Keys, Argv Value  // the globals KEYS and ARGV, unless they are nil

@@ -99,19 +99,29 @@ func (d *jsonDecoder) decodeValue(depth int) lua.Value {
 		d.c.Fail("Found too many nested data structures (%d) at character %d", depth, d.pos)
 	}
 	d.c.ChargeRecursion(depth)
-	t := d.c.NewTable(0, 0)
-	if c == '{' && !d.accept('}') {
-		d.decodePairs(t, depth)
-	} else if c == '[' && !d.accept(']') {
-		for i := 1; i == 1 || d.accept(','); i++ {
-			d.c.Set(t, lua.Int(i), d.decodeValue(depth))
-		}
-		d.expect(']', "comma or array end")
+	switch {
+	case c == '{' && !d.accept('}'):
+		return d.decodePairs(depth)
+	case c == '[' && !d.accept(']'):
+		return d.decodeElements(depth)
 	}
+	return d.c.NewTable(0, 0).Value()
+}
+
+// initialItems is the room with which a decoded table starts.
+const initialItems = 4
+
+func (d *jsonDecoder) decodeElements(depth int) lua.Value {
+	t := d.c.NewTable(initialItems, 0)
+	for i := 1; i == 1 || d.accept(','); i++ {
+		d.c.Set(t, lua.Int(i), d.decodeValue(depth))
+	}
+	d.expect(']', "comma or array end")
 	return t.Value()
 }
 
-func (d *jsonDecoder) decodePairs(t *lua.Table, depth int) {
+func (d *jsonDecoder) decodePairs(depth int) lua.Value {
+	t := d.c.NewTable(0, initialItems)
 	const wanted = "object key string"
 	for more := true; more; more = d.accept(',') {
 		if d.peek() != '"' {
@@ -122,6 +132,7 @@ func (d *jsonDecoder) decodePairs(t *lua.Table, depth int) {
 		d.c.Set(t, key, d.decodeValue(depth))
 	}
 	d.expect('}', "comma or object end")
+	return t.Value()
 }
 
 var jsonWords = []struct {
@@ -165,17 +176,29 @@ func (d *jsonDecoder) atExtendedNumber() bool {
 	return d.at(i) > '9' || d.at(i) == '0' && (d.at(i+1)|0x20 == 'x' || isDigit(d.at(i+1)))
 }
 
-var endsPlainText = [256]bool{'"': true, '\\': true, endOfText: true}
+// plainLength returns the length of s up to a quote, a backslash or a zero byte.
+func plainLength(s string) int {
+	const short = 12 // a loop is faster than three searches
+	for i := range min(len(s), short) {
+		if c := s[i]; c == '"' || c == '\\' || c == endOfText {
+			return i
+		}
+	}
+	for _, c := range [...]byte{'"', '\\', endOfText} {
+		if i := strings.IndexByte(s, c); i >= 0 {
+			s = s[:i]
+		}
+	}
+	return len(s)
+}
 
 // takePlainText consumes the characters of a string that stand for themselves.
 func (d *jsonDecoder) takePlainText() string {
+	const window = 512
 	for start := d.pos; ; {
-		piece, n := d.s[d.pos:min(len(d.s), d.pos+lua.PieceBytes)], 0
-		for n < len(piece) && !endsPlainText[piece[n]] {
-			n++
-		}
-		d.c.Work(1 + n/64)
-		if d.pos += n; n < lua.PieceBytes {
+		n := plainLength(d.s[d.pos:min(len(d.s), d.pos+window)])
+		d.c.Work(1 + n/128)
+		if d.pos += n; n < window {
 			return d.s[start:d.pos]
 		}
 	}

@@ -1,6 +1,7 @@
 package script
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -10,21 +11,28 @@ import (
 
 // Stats holds the INFO statistics for the commands that a script called.
 type Stats struct {
-	Commands map[*spec.Row]CommandStats
+	Commands []CommandStats // a list is faster than a map, because a script calls few different commands
 	// Errors counts error replies by prefix. An error that the script passes on as its own reply is
 	// excluded, because it is counted with that reply.
 	Errors map[string]int64
 }
 
 // CommandStats counts a command's executions, failed executions and rejections.
-type CommandStats struct{ Calls, Failed, Rejected int64 }
+type CommandStats struct {
+	Row                     *spec.Row
+	Calls, Failed, Rejected int64
+}
 
 // add counts a command. row is nil for an unknown command.
 func (c *Stats) add(row *spec.Row, rejected bool, reply *command.Reply) {
-	if c.Commands == nil {
-		c.Commands = map[*spec.Row]CommandStats{}
+	i := slices.IndexFunc(c.Commands, func(t CommandStats) bool { return t.Row == row })
+	if i < 0 {
+		if c.Commands == nil {
+			c.Commands = make([]CommandStats, 0, 4)
+		}
+		i, c.Commands = len(c.Commands), append(c.Commands, CommandStats{Row: row})
 	}
-	t := c.Commands[row]
+	t := &c.Commands[i]
 	switch {
 	case rejected:
 		t.Rejected++
@@ -34,7 +42,6 @@ func (c *Stats) add(row *spec.Row, rejected bool, reply *command.Reply) {
 	default:
 		t.Calls++
 	}
-	c.Commands[row] = t
 	if reply.Kind == command.Error {
 		if c.Errors == nil {
 			c.Errors = map[string]int64{}

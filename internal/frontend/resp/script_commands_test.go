@@ -51,10 +51,10 @@ func TestLoadedScriptsArePinned(t *testing.T) {
 		{"SCRIPT LOAD 'return 7'", "+QUEUED"},
 		{"EVALSHA " + script.SHA([]byte("return 7")) + " 0", "+QUEUED"},
 		{"EXEC", "*2 $40 " + script.SHA([]byte("return 7")) + " :7"},
-		{fmt.Sprintf("SCRIPT LOAD 'return %980d'", 1), "-" + errScriptCacheFull},
+		{fmt.Sprintf("SCRIPT LOAD 'return %850d'", 1), "-" + errScriptCacheFull},
 		{evalsha, "$6 loaded"},
 		{"SCRIPT FLUSH", "+OK"},
-		{fmt.Sprintf("SCRIPT LOAD 'return %980d'", 1), "$40 " + script.SHA(fmt.Appendf(nil, "return %980d", 1))},
+		{fmt.Sprintf("SCRIPT LOAD 'return %850d'", 1), "$40 " + script.SHA(fmt.Appendf(nil, "return %850d", 1))},
 	})
 }
 

@@ -53,9 +53,9 @@ func (r *statsRecorder) countLookups(res *step.Reply) {
 // toward the script.
 func (r *statsRecorder) countScriptCalls(c *script.Stats) {
 	now := r.host.Micros()
-	for row, n := range c.Commands {
-		if row != nil {
-			t := r.counts.forCommand(bindingOf(row))
+	for _, n := range c.Commands {
+		if n.Row != nil {
+			t := r.counts.forCommand(bindingOf(n.Row))
 			t.calls, t.failed, t.rejected = t.calls+n.Calls, t.failed+n.Failed, t.rejected+n.Rejected
 			t.micros -= n.Calls * now
 		}

@@ -144,6 +144,15 @@ func (vm *VM) Substring(of Value, from, to int) Value {
 	return Value{o: &str{s: s.s[from:to], owner: owner}}
 }
 
+// slice is a Substring that the script asks for. Limits.Bytes omits it, whether or not it is a copy.
+func (vm *VM) slice(of Value, from, to int) Value {
+	before := vm.discounted
+	vm.discounted -= (stringBytes + heapSize(to-from)) / discount
+	v := vm.Substring(of, from, to)
+	vm.discounted = before
+	return v
+}
+
 // List returns a table of strings whose bytes belong to the caller, and are not counted.
 func (vm *VM) List(words []string) Value {
 	vm.Retain(heapSize(len(words) * stringBytes))

@@ -113,13 +113,13 @@ func (c Call) required(i int) Value {
 
 // Str returns argument i as a string. If the argument is a number, the string replaces it.
 func (c Call) Str(i int) string {
-	v := c.Arg(i)
-	s, ok := v.ToString()
+	if v := c.Arg(i); v.isNumber() {
+		var digits [maxNumberBytes]byte
+		c.stack[c.base+i-1] = c.Bytes(AppendNumber(digits[:0], v.n, Precision))
+	}
+	s, ok := c.Arg(i).Str()
 	if !ok {
 		c.argTypeError(i, TypeString)
-	}
-	if v.isNumber() {
-		c.stack[c.base+i-1] = c.String(s)
 	}
 	return s
 }

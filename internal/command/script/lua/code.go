@@ -9,7 +9,7 @@ import (
 type Program struct {
 	object
 	chunk     string // see chunkID
-	main      *prototype
+	main      function
 	constants []Value
 	bytes     int // its size, without the strings among the constants
 	onlyKeys  bool

@@ -27,7 +27,7 @@ func Compile(source, chunk string, positions KeyPositions) (p *Program, err erro
 		text, _ := raised.Value.Str()
 		return nil, errors.New(text)
 	}
-	p.mark = exempt
+	p.mark, p.main.mark = exempt, exempt
 	for _, v := range p.constants {
 		if s, ok := v.o.(*str); ok {
 			s.share()
@@ -65,7 +65,7 @@ func (vm *VM) compile(tree *node, source, chunk string) *Program {
 	// Names refer to the source, which may be half of the string that it keeps in memory.
 	p := &Program{chunk: chunk, bytes: containerSize[Program]() + 2*heapSize(len(source)+len(chunk))}
 	root := compiler{compilation: &compilation{vm: vm, program: p, constants: map[constantKey]int32{}}}
-	p.main = root.compileFunction(tree)
+	p.main = function{object: vm.newObject(), code: root.compileFunction(tree)}
 	p.bytes += sliceSize(p.constants)
 	return p
 }

@@ -176,14 +176,15 @@ var literalEscapes = [256]string{'"': `\"`, '\\': `\\`, '\n': "\\\n", '\r': `\r`
 // AddQuoted appends s in double quotes, and replaces each byte that has an escape.
 func (b *Buffer) AddQuoted(s string, escapes *[256]string) {
 	b.reserve(len(s) + len(s)/16 + 2)
-	b.AddByte('"')
+	b.b = append(b.b, '"')
 	for s != "" {
 		piece, n := s[:min(len(s), PieceBytes)], 0
 		for n < len(piece) && escapes[piece[n]] == "" {
 			n++
 		}
 		b.vm.Work(1 + n/64)
-		if b.Add(piece[:n]); n < len(piece) {
+		b.reserve(n)
+		if b.b = append(b.b, piece[:n]...); n < len(piece) {
 			b.Add(escapes[piece[n]])
 			n++
 		}

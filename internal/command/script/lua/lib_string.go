@@ -8,7 +8,7 @@ var stringLibrary = Library(map[string]Func{
 	"upper": mapBytes(func(s string, i int) byte { return s[i] &^ (0x20 * byte(boolToInt(isLetter(s[i])))) }),
 	"sub": func(c Call) int {
 		from, to := sliceBounds(len(c.Str(1)), c.Int(2), c.IntOr(3, -1))
-		return c.Return(c.Substring(c.Arg(1), from, to))
+		return c.Return(c.slice(c.Arg(1), from, to))
 	},
 	"reverse": mapBytes(func(s string, i int) byte { return s[len(s)-1-i] }),
 	"find":    func(c Call) int { return find(c, true) },

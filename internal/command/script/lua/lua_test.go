@@ -1,6 +1,9 @@
 package lua
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 // TestLanguage covers language features that the comparison with a real Redis (internal/test/difftest) is
 // unlikely to reach.
@@ -57,6 +60,42 @@ func valueOf(v any) Value {
 		return Constant(v)
 	}
 	return Value{o: v}
+}
+
+// Stored members are found by their encoded text, so the order of pairs must stay that of release 0.3.0.
+func TestOrderOfPairs(t *testing.T) {
+	for build, want := range map[string]string{
+		`t = {z = 1, 'x', a = 1, nil, 'y'}`:         "1 3 z a ",
+		`t.z, t.a = 1, 1`:                           "a z ",
+		`t[3] = 1 t.z = 1 t[5] = 1 t[1] = 1`:        "1 3 z 5 ",
+		`t[3] = 1 t.z = 1 t[2] = 1 t[1] = 1`:        "1 2 3 z ",
+		`t.z = 1 t.a = 1 t.z = nil t.m = 1 t.z = 1`: "z a m ",
+		`for i = 1, 12 do t[-i] = 1 end for i = 1, 11 do t[-i] = nil end t.a = 1 t[-1] = 1`: "-12 a -1 ",
+	} {
+		source := "local t, s = {}, '' " + build + " for k in pairs(t) do s = s .. k .. ' ' end return s"
+		if got, _, _ := execute(t, source, Limits{}); got.String() != want {
+			t.Errorf("%s: %q, want %q", build, got, want)
+		}
+	}
+}
+
+// Redis refuses or mangles these programs, but scripts that release 0.3.0 has stored may rely on them.
+func TestLeniency(t *testing.T) {
+	for _, source := range []string{
+		";; return true", "if 1then return true end", "return type\n(1)", "local a" + strings.Repeat(", a", 300) + " return true",
+		`return #('%s%c'):format('a\0b', 0) == 4`, `return ('a\0b'):gsub('\0', '') == 'ab'`, "return math.random(2^40, 2^41) >= 2^40",
+	} {
+		if got, err, _ := execute(t, source, Limits{}); !got.IsTrue() {
+			t.Errorf("%s: %v, %v", source, got, err)
+		}
+	}
+}
+
+func TestTailCallsNeedNoStack(t *testing.T) {
+	const source = `local function f(n, ...) if n == 0 then return ... end return f(n - 1, ...) end return f(1e5, true)`
+	if got, err, limit := execute(t, source, Limits{Bytes: 64 << 10}); !got.IsTrue() {
+		t.Errorf("error %v, limit %q", err, limit)
+	}
 }
 
 // A script may be restarted, so it must give the same result on every run.

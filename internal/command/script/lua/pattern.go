@@ -347,7 +347,7 @@ func (m *matcher) capture(i, from, end int) Value {
 	if m.vm.Work(1); c.length == capturePosition {
 		return Int(c.from + 1)
 	}
-	return m.vm.Substring(m.subject, c.from, c.from+c.length)
+	return m.vm.slice(m.subject, c.from, c.from+c.length)
 }
 
 // span returns capture i of a match. In a pattern without captures, the first is the whole match.

@@ -138,6 +138,9 @@ func (t *Table) Index(i int) Value {
 	if uint(i-1) < uint(len(t.array)) {
 		return t.array[i-1]
 	}
+	if i > 0 && i < math.MaxInt32 && !t.sparse {
+		return Nil
+	}
 	return t.get(Int(i))
 }
 
@@ -162,6 +165,10 @@ func (vm *VM) Set(t *Table, key, value Value) {
 	slot := t.slot(key)
 	if slot != nil && !slot.IsNil() && !value.IsNil() {
 		*slot = value
+		return
+	}
+	if _, named := key.o.(*str); named && slot == nil && !value.IsNil() && t.arraySize == 0 && t.hash == nil {
+		vm.addEntry(t, key, value) // a new field of a record, which needs no sizing
 		return
 	}
 	vm.checkKey(key)
@@ -206,8 +213,10 @@ func (vm *VM) extendArray(t *Table, value Value) {
 }
 
 func (vm *VM) appendElement(t *Table, value Value) {
-	t.array = append(grow(vm, t.array, 1), value)
-	if !t.sparse {
+	if len(t.array) == cap(t.array) {
+		t.array = reallocate(vm, t.array, 1)
+	}
+	if t.array = append(t.array, value); !t.sparse {
 		return
 	}
 	vm.Work(1)
@@ -257,7 +266,10 @@ func (vm *VM) addEntry(t *Table, key, value Value) {
 	if t.deleted > maxUnindexed && int(t.deleted) > len(t.entries)/2 {
 		vm.compactEntries(t)
 	}
-	t.entries = append(grow(vm, t.entries, 1), entry{key, value})
+	if len(t.entries) == cap(t.entries) {
+		t.entries = reallocate(vm, t.entries, 1)
+	}
+	t.entries = append(t.entries, entry{key, value})
 	if n := len(t.entries); 2*n <= len(t.index) {
 		vm.Work(2)
 		t.indexEntry(n - 1)

@@ -71,7 +71,7 @@ func (vm *VM) newObject() object {
 
 // Run runs a program, and returns its first result or its error.
 func (vm *VM) Run(p *Program) (result Value, err *Error) {
-	return vm.Invoke(Value{o: &function{object: vm.newObject(), code: p.main}})
+	return vm.Invoke(Value{o: &p.main})
 }
 
 // Invoke calls a function, and returns its first result or its error. The result counts as in use from then on.

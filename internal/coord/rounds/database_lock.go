@@ -62,9 +62,10 @@ func (l *DatabaseLock) ReleaseIfDone() bool {
 // requireDatabase returns if t has locked a database. Otherwise it ends the run, so that t can get the lock.
 func (c *Txns) requireDatabase(t *Txn, db kv.DB) {
 	c.requireOpen(t)
-	if t.requireExactRun(); c.Work.Database.locks(t, db) {
+	if c.Work.Database.locks(t, db) {
 		return
 	}
+	t.requireExactRun()
 	if t.long.lists {
 		db = step.AllDatabases
 	}

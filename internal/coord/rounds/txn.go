@@ -68,14 +68,20 @@ func (c *Txns) newLead(r *Request) *Op {
 	return lead
 }
 
-// joinQueues adds a transaction to the queues of all its keys at once.
+// joinQueues adds a transaction to the queues of all its keys, at once unless they are very many.
 func (c *Txns) joinQueues(lead *Op, t *Txn) {
 	t.Lead, t.Left = lead.ID, len(t.Keys)
 	if !c.tryChargeUngranted(t) {
 		c.awaitStartingMemory(t, lead)
 		return
 	}
-	c.assignTicket(t)
+	if c.assignTicket(t); c.Work.locksGradually(t) {
+		t.makeLong()
+		c.Work.Long.add(t, c.Time.MonoMillis)
+		t.held, t.Left = 0, 0
+		c.lockAndRerun(t)
+		return
+	}
 	if t.Left == 0 {
 		c.runTxn(t)
 		return
@@ -184,5 +190,6 @@ func (c *Txns) abort(t *Txn, k fault.Kind, refusal string) {
 // Advance does the work of transactions that no response triggers. Call it at the end of each step.
 func (c *Txns) Advance() {
 	c.advanceWindows()
+	c.advanceLocking()
 	c.grantMemory()
 }

@@ -162,7 +162,7 @@ func (l *listing) count() int64 {
 	if !flushed {
 		stored = l.countStored()
 	}
-	for _, h := range l.t.Keys {
+	for _, h := range l.t.Keys[:l.t.held] {
 		if l.t.charge(1); h.DB != l.db {
 			continue
 		}

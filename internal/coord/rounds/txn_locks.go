@@ -41,14 +41,26 @@ func (c *Txns) lockAndRerun(t *Txn) {
 	c.countReadyKey(t)
 }
 
-// requestNewKeys requests the keys from t.held on, and takes them from younger transactions that wait.
+// requestNewKeys makes t wait for the keys from t.held on.
 func (c *Txns) requestNewKeys(t *Txn) {
-	from := t.held
-	t.held, t.Left = len(t.Keys), t.Left+len(t.Keys)-from
-	for i := from; i < t.held; i++ {
+	n := len(t.Keys) - t.held
+	t.held, t.Left, t.unqueued = len(t.Keys), t.Left+n, t.unqueued+n
+	c.queueForKeys(t)
+}
+
+// queueForKeys joins the queues of t's new keys, and takes them from younger transactions that wait. A long
+// transaction joins one window of queues in each step, because hundreds of thousands would stall the core.
+func (c *Txns) queueForKeys(t *Txn) {
+	from, to := t.held-t.unqueued, t.held
+	if t.registered() && t.unqueued > c.Work.windowSize() {
+		to = from + c.Work.windowSize()
+		c.Time.TickWithin(1)
+	}
+	t.unqueued = t.held - to
+	for i := from; i < to; i++ {
 		c.queueByAge(t, i)
 	}
-	for _, h := range t.Keys[from:] {
+	for _, h := range t.Keys[from:to] {
 		if o := c.holder(h); o != nil && c.mustYield(o) {
 			c.yieldKey(o)
 		}

@@ -40,7 +40,7 @@ const (
 type txnMemory struct {
 	limit int64 // Config.TxnBytes
 
-	locks  int64
+	locks  int64 // and the arguments of its statements
 	values int64 // that were read
 	run    int64 // written values, notifications, finished replies and the objects of a script
 	reply  int64 // of the latest command
@@ -143,8 +143,8 @@ func (c *Txns) accountForValue(o *Op) bool {
 	if t.memory.setValue(h, o.ReadValue); h.read == 0 || c.tryChargeUngranted(t) {
 		return true
 	}
-	if h.Needs == command.Value && t.long == nil && t.ticket == 0 { // it reads each key once
-		t.memory.dropped += h.read
+	if h.Needs == command.Value && t.Runs == 0 && !h.dropped {
+		h.dropped, t.memory.dropped = true, t.memory.dropped+h.read
 	}
 	t.dropValue(o)
 	return t.memory.dropped <= t.memory.limit

@@ -2,7 +2,7 @@ package rounds
 
 import "slices"
 
-// A large transaction locks all its keys at once, but reads and writes only a window of them at a time.
+// A large transaction locks, reads and writes only a window of its keys at a time.
 // Otherwise it would overflow the servers' lanes and miss their deadlines, and other clients would queue
 // behind it.
 
@@ -26,12 +26,27 @@ type pacedOp struct {
 	send   func(*Txns, *Op)
 }
 
-func (c *Txns) windowSize() int { return max(2, min(maxWindow, c.Config.LaneOperations/4)) }
+func (c *Work) windowSize() int { return max(2, min(maxWindow, c.Config.LaneOperations/4)) }
+
+// locksGradually reports whether t declares too many keys to join all their queues in one step. It then gets
+// them as a script gets undeclared keys, and so must be open.
+func (c *Work) locksGradually(t *Txn) bool { return t.declared > 4*c.windowSize() }
+
+// advanceLocking makes the long transactions join more of the queues of their keys.
+func (c *Txns) advanceLocking() {
+	for i := 0; i < len(c.Work.Long.txns); i++ { // transactions may end or start meanwhile
+		if t := c.Work.Long.txns[i]; t.unqueued > 0 && len(t.window.backlog) == 0 {
+			t.Left++ // keeps t from running inside queueForKeys
+			c.queueForKeys(t)
+			c.countReadyKey(t)
+		}
+	}
+}
 
 // pace calls send, which transfers about this many bytes for o, as soon as t's window has room.
 func (c *Txns) pace(t *Txn, o *Op, bytes int, send func(*Txns, *Op)) {
 	w, p := &t.window, pacedOp{o, 1 + bytes/bytesPerRequest, send}
-	if len(w.backlog) == 0 && w.inFlight < c.windowSize() {
+	if len(w.backlog) == 0 && w.inFlight < c.Work.windowSize() {
 		c.enterWindow(w, p)
 		return
 	}
@@ -58,7 +73,7 @@ func (o *Op) leaveWindow() {
 // advanceWindows sends the requests for which there is room now.
 func (c *Txns) advanceWindows() {
 	for i := 0; i < len(c.Work.windows); i++ { // sending may add windows
-		for w := c.Work.windows[i]; len(w.backlog) > 0 && w.inFlight < c.windowSize(); {
+		for w := c.Work.windows[i]; len(w.backlog) > 0 && w.inFlight < c.Work.windowSize(); {
 			p := w.backlog[0]
 			w.backlog = w.backlog[1:]
 			c.enterWindow(w, p)

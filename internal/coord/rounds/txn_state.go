@@ -40,6 +40,7 @@ type Txn struct {
 	open       bool   // a script or SORT may access undeclared keys: see pipeline_order.go
 	declared   int    // the prefix of Keys that the statements name
 	held       int    // the prefix of Keys that the current run has locked or requested
+	unqueued   int    // keys at the end of that prefix whose queues it has yet to join
 	ticket     uint64 // position among the overtakable transactions, lower is older; 0 for all others
 	contested  bool   // an older transaction may be waiting for one of its keys
 	extensions int    // see maxExtensions
@@ -86,6 +87,7 @@ type LockedKey struct {
 	prefetched bool // locked on a guess: see txn_prefetch.go
 	borrowed   bool // Record is a fork of the lender's, which holds the lock
 	awaited    bool // it is in longTxn.awaited
+	dropped    bool // its value counts in txnMemory.dropped
 
 	read, written int64 // bytes that txnMemory counts for the stored and the new value
 }
@@ -141,7 +143,9 @@ func (t *Txn) add(from *step.Statement, shared bool) Statement {
 		a := from.Args[i]
 		a.Flags |= t.notifyFlags
 		a.Value = Retain(nil, a.Value, shared)
-		p.Args = append(p.Args, a)
+		if p.Args = append(p.Args, a); t.Runs == 0 {
+			t.memory.locks += int64(len(a.Value))
+		}
 		switch needs := from.Cmd.NeedsOf(&a); {
 		case t.Runs == 0 && !h.set:
 			h.Needs, h.set = max(h.Needs, needs), from.Cmd.RunAll == nil && needs == command.Nothing

@@ -116,6 +116,7 @@ func TestScriptCostIsLinear(t *testing.T) {
 	}{
 		"a chain":            {"local i = 0 while i < %d do i = tonumber(redis.call('get', 'k' .. i)) end return i", keys},
 		"independent keys":   {"local n = 0 for i = 1, %d do n = n + redis.call('del', 'k' .. i) end return n", keys / 10},
+		"a scan":             {"local at, n = 0, -1 repeat local page = redis.call('scan', at) at = page[1] for _, k in ipairs(page[2]) do n = n + redis.call('del', k) end until at == '0' return math.min(n, %d)", keys / 10},
 		"a search for a key": {"local i = %d * 2 while redis.call('exists', 'k' .. i) == 0 do i = i - 1 end return i", keys / 10},
 	} {
 		s := newHarness(t, nil)
@@ -297,5 +298,22 @@ func TestFlushesDoNotStarveAScript(t *testing.T) {
 		s.Pass(step.TickInterval)
 	}
 	s.wantAnswers("done", long)
+	s.requireIdle()
+}
+
+// TestLargeTransactionsLockGradually runs transactions with many windows of keys, in opposite orders, and
+// checks that they are atomic and keep their places in their pipelines.
+func TestLargeTransactionsLockGradually(t *testing.T) {
+	const keys = 100
+	s := newHarness(t, func(c *step.Config) { c.LaneOperations = 16 })
+	var up, down []string
+	for i := range keys {
+		up, down = append(up, fmt.Sprint("incr k", i)), append(down, fmt.Sprint("incr k", keys-1-i))
+	}
+	all := func(n string) string { return "[" + strings.Repeat(n+" ", keys-1) + n + "]" }
+	got := s.runConcurrently(strings.Join(up, " ; "), "then exists k99", strings.Join(down, " ; "), "then get k0")
+	if !slices.Equal(got, []string{all("1"), "1", all("2"), "2"}) {
+		t.Errorf("answers %q", got)
+	}
 	s.requireIdle()
 }

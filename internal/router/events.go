@@ -102,6 +102,9 @@ func (r *Router) observe(e *step.Event) {
 	if (e.Kind == step.EventLateCorrection || e.Kind == step.EventEarlyCorrection || e.Kind == step.EventFilled) && e.N > 0 {
 		r.metrics.repaired.WithLabelValues(strconv.Itoa(int(e.Server))).Add(float64(e.N))
 	}
+	if e.Kind == step.EventPause && e.N >= r.cfg.Core.AwayMillis/2 {
+		r.resumedAt.Store(new(time.Now()))
+	}
 	spec := &eventSpecs[e.Kind]
 	if spec.level >= zap.InfoLevel {
 		r.history.recordEvent(r.clock.wallMillis(time.Now()), e)

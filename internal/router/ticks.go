@@ -49,3 +49,10 @@ func (r *Router) runTicker() {
 		}
 	}
 }
+
+// PausedWithin reports whether a pause or a step that was long enough to end the servers' sessions has ended
+// less than d ago.
+func (r *Router) PausedWithin(d time.Duration) bool {
+	at := r.resumedAt.Load()
+	return at != nil && time.Since(*at) < d
+}

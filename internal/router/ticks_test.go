@@ -28,3 +28,15 @@ func TestTickAfterSlice(t *testing.T) {
 		}
 	})
 }
+
+// Only a pause that may have ended the servers' sessions counts, and only for the given time.
+func TestPausedWithin(t *testing.T) {
+	r := New(testConfig(nil))
+	if r.observe(&step.Event{Kind: step.EventPause, N: 100}); r.PausedWithin(time.Hour) {
+		t.Error("a short pause counts")
+	}
+	r.observe(&step.Event{Kind: step.EventPause, N: r.cfg.Core.AwayMillis})
+	if !r.PausedWithin(time.Hour) || r.PausedWithin(0) {
+		t.Error("a long pause does not count, or counts forever")
+	}
+}

@@ -120,7 +120,7 @@ func (l *leadership) transferIfBetterConnected(to int, seeking uint64) {
 	ctx, cancel := context.WithTimeout(l.runCtx, time.Second)
 	defer cancel()
 	list, err := l.core.Servers(ctx)
-	if err != nil {
+	if err != nil || l.core.PausedWithin(settleTime) { // they also reconnect after a very large commit
 		return
 	}
 	connected := uint64(0)

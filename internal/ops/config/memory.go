@@ -89,14 +89,20 @@ const (
 	// MaxTransactionBudget is the largest --transaction-budget, in bytes. A transaction commits as one
 	// Pebble batch, which must be smaller.
 	MaxTransactionBudget = 4 << 30
-	// maxAutoTransactionBudget caps --transaction-budget=auto, for the same reason as maxAutoPageCache.
-	maxAutoTransactionBudget = 2 << 30
+	// maxAutoTransactionBudget caps --transaction-budget=auto. A commit is one step of the core, which must
+	// end before the servers' and the leader's timeouts.
+	maxAutoTransactionBudget = 1 << 30
+	// Below smallMemory, auto is 3/8 instead of 1/2: the program and its memtables take about 60 MiB.
+	smallMemory = 512 << 20
 )
 
 // transactionBudget parses --transaction-budget. scriptBytes is --script-bytes, or 0.
 func (r *routerFlags) transactionBudget(f *validator, scriptBytes int64) int64 {
 	budget := f.sizeOrAuto("transaction-budget", r.TransactionBudget, 2, 1<<20, MaxTransactionBudget)
 	if r.TransactionBudget == auto {
+		if memoryLimit() < smallMemory {
+			budget -= budget / 4
+		}
 		return max(min(budget, maxAutoTransactionBudget), scriptBytes)
 	}
 	if budget < scriptBytes {

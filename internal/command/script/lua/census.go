@@ -57,6 +57,7 @@ type census struct {
 	vm            *VM
 	pending       []container // marked, but not measured yet
 	bytes, values int
+	depth         int
 }
 
 // takeCensus returns the bytes in use, and the number of values that it has visited.
@@ -69,8 +70,7 @@ func (vm *VM) takeCensus() (bytes, values int) {
 	for n := len(c.pending); n > 0; n = len(c.pending) {
 		next := c.pending[n-1]
 		c.pending = c.pending[:n-1]
-		size := next.measure(&c)
-		c.bytes += size
+		c.measure(next)
 	}
 	return c.bytes, c.values
 }
@@ -101,10 +101,21 @@ func (c *census) add(values ...Value) {
 }
 
 func (c *census) addContainer(o container) {
-	if c.claim(&o.header().mark) {
-		c.values += 2
-		c.pending = append(c.pending, o)
+	const maxDepth = 8 // with some recursion, the elements of a long list need no room in pending
+	if !c.claim(&o.header().mark) {
+		return
 	}
+	if c.values += 2; c.depth == maxDepth {
+		c.pending = append(c.pending, o)
+	} else {
+		c.measure(o)
+	}
+}
+
+func (c *census) measure(o container) {
+	c.depth++
+	size := o.measure(c)
+	c.bytes, c.depth = c.bytes+size, c.depth-1
 }
 
 func (t *Table) measure(c *census) int {

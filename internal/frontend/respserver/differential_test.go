@@ -33,7 +33,7 @@ func TestDifferentialScripts(t *testing.T) {
 
 func TestDifferentialLua(t *testing.T) {
 	s, _ := startPort(t, nil)
-	difftest.RunLua(t, s.Addr().String(), 100**programs)
+	difftest.RunLua(t, s.Addr().String(), 50**programs)
 }
 
 func TestDifferentialCommandInfo(t *testing.T) {

@@ -34,7 +34,7 @@ func (vm *VM) NewFunction(run Func, captured ...Value) Value {
 // sharedObject returns the header of an object that all runs share. Its ID is above those of a run.
 func sharedObject(name string) object { return object{exempt, uint32(xxh3.HashString(name)) | 1<<31} }
 
-// Library returns a read-only table that all runs may share. So must they the constants.
+// Library returns a read-only table that all runs may share. The constants must be shareable too.
 func Library(functions map[string]Func, constants map[string]Value) *Table {
 	vm, names := NewVM(nil, 0), slices.Sorted(maps.Keys(functions))
 	t := &Table{object: sharedObject(fmt.Sprint(names))}

@@ -191,6 +191,21 @@ var Bugs = []Info{
 	{"TrimForgetsLastID", ruleStreamIDs, "a stream that is trimmed to zero entries reuses its IDs", 0},
 	{"WokenReadNotWritten", ruleDeliveries, "a blocked XREADGROUP that is woken returns entries without recording their delivery", 0},
 	{"AckKeepsOwner", ruleDeliveries, "an acknowledged entry stays in its consumer's pending list", 0},
+	{"YieldWithoutRestart", ruleWoundWait, "a running script yields a key, and continues with the record that it has read", 0},
+	{"RunningNeverYields", ruleWoundWait, "a running script keeps a key that an older one waits for", 0},
+	{"LookaheadCommits", ruleLookahead, "a long script that has looked ahead sends the reply of that run", 0},
+	{"ExpiresDuringScript", ruleOneMoment, "a script sees a key as expired, and one that expired earlier as live", 0},
+	{"KilledCommits", ruleKill, "a killed script commits the writes that it has made", 0},
+	{"KillIgnoresKind", ruleKill, "SCRIPT KILL stops functions too", 0},
+	{"KillSparesRunning", ruleKill, "a kill does not find a script that is computing", 0},
+	{"BusyAtOnce", ruleScriptLimits, "a long script is busy before the threshold", 0},
+	{"TimeLimitEarly", ruleScriptLimits, "a script is stopped at a tenth of its time limit", 0},
+	{"NeverPreempted", ruleTxnBudget, "scripts that hold memory wait for each other's", 0},
+	{"BudgetKept", ruleTxnBudget, "a stopped script does not return its memory", 0},
+	{"ListingPassesEarlier", ruleDatabaseLock, "the database lock does not wait for the requests in progress, and ignores their writes", 0},
+	{"ListingAdmitsWrites", ruleDatabaseLock, "the database lock admits new requests, and ignores their writes", 0},
+	{"ListingMissesOwn", ruleOwnWrites, "a listing omits the keys that its script has created", 0},
+	{"CountKeepsDeleted", ruleOwnWrites, "DBSIZE counts the keys that its script has deleted", 0},
 }
 
 // RebalanceBugs lists the bugs that show only when replicas join or leave partitions. The rebalancing tests

@@ -123,7 +123,19 @@ var (
 	ruleStreamIDs      = Rule{Collections, "a stream's IDs only increase"}
 	ruleDeliveries     = Rule{Collections, "a stream's record includes every delivery and acknowledgement that a client was told of"}
 	ruleNoGarbage      = Rule{Collections, "every page that no record references is deleted"}
+
+	ruleWoundWait    = Rule{Scripts, "a script that waits yields its keys to older ones, and starts again"}
+	ruleLookahead    = Rule{Scripts, "a run that has guessed a key's record has no effect"}
+	ruleOneMoment    = Rule{Scripts, "a script sees all keys at one expiry time"}
+	ruleKill         = Rule{Scripts, "a kill stops the scripts of its kind, and leaves no effect"}
+	ruleScriptLimits = Rule{Scripts, "BUSY and the time limit apply once a script has run for their time"}
+	ruleTxnBudget    = Rule{Scripts, "transactions share one memory budget without deadlock, and return their part"}
+	ruleDatabaseLock = Rule{Scripts, "no other request uses a database while a transaction lists it"}
+	ruleOwnWrites    = Rule{Scripts, "a listing includes the earlier writes of its transaction"}
 )
 
-// Collections is the section of the rules that only seeds with collections can test.
-const Collections = "collections"
+// The sections of the rules that only seeds with collections can test.
+const (
+	Collections = "collections"
+	Scripts     = "long scripts"
+)

@@ -14,7 +14,8 @@
 //     store does not converge. The campaign never corrupts the last intact replica of a value.
 //   - A read that returns a later write of its own client would pass the oracle. The core keeps the order of a
 //     key's commands.
-//   - The campaign swaps only databases of strings, and never lists their keys.
+//   - The campaign's scripts have at most 32 keys. It checks that BUSY has a reason, but not that it is prompt,
+//     and that all calls end once the load stops, but not that none starves under a lasting load.
 //   - The Redis protocol and most commands are not simulated: the oracle has models of nine commands on
 //     strings and about forty on collections. The commands are compared with a real Redis.
 //   - Collections are not checked under eviction, or for their notifications. After a fault that may have destroyed

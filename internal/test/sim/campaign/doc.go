@@ -17,7 +17,8 @@
 // set of routers is paused, their disks hang, slow down or fill up, and their links are slow or one-way.
 // After a quarter of these faults the campaign heals two routers and checks liveness in simulated time.
 //
-// One seed in four also has collections; -collections runs only those.
+// One seed in four also has collections; -collections runs only those. Half of them have long scripts, kills
+// and listings (scripts.go).
 //
 // A fault is skipped if its precondition does not hold, for example if it would destroy the last replica of
 // a record. The totals show how often each kind was applied and skipped. A campaign of 2,000 seeds or more

@@ -79,6 +79,7 @@ func (mi *raftInjector) checkServed(suspect sim.Suspect) {
 	began, written := mi.now(), mi.pagesWritten()
 	busyAt := began
 	mi.probeWhile(serveMillis+resizeMillis, stateMajorityServed, problem, func() bool {
+		mi.clients.scripts.killEndless() // it may hold all databases, or its waiters all operations
 		if n := mi.pagesWritten(); n != written && !mi.p.hasHighLimits() {
 			busyAt, written = mi.now(), n
 		}

@@ -58,7 +58,7 @@ func catchBug(t *testing.T, info planted.Info) caughtRow {
 	for from, left := uint64(1), *limit; left > 0; {
 		plant(t, info.Bug)
 		o := Options{First: from, Seeds: left, Workers: runtime.GOMAXPROCS(0), Stop: 1, Promise: promise}
-		if info.Rule.Section == planted.Collections {
+		if info.Rule.Section == planted.Collections || info.Rule.Section == planted.Scripts {
 			o.CollectionsOnly, o.Seeds = true, left/collectionsOneIn
 		}
 		first := o.Run().First(promise)

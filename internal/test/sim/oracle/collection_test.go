@@ -9,13 +9,14 @@ import (
 
 // parseCollectionHistory reads calls of the form "client began ended command = answer". Logical time is also
 // expiry time. The answer "?" is an unknown outcome, and a command that begins with "exec" follows a WATCH.
+// Semicolons separate the statements of a script, and their answers.
 func parseCollectionHistory(text string) *CollectionHistory {
 	h := &CollectionHistory{}
 	for line := range strings.SplitSeq(text, ",") {
 		request, answer, _ := strings.Cut(line, " = ")
 		words := strings.Fields(request)
 		number := func(i int) int64 { n, _ := strconv.ParseInt(words[i], 10, 64); return n }
-		c := &CollectionCall{Client: int(number(0)), Began: number(1), Ended: number(2), Answers: []string{answer}}
+		c := &CollectionCall{Client: int(number(0)), Began: number(1), Ended: number(2), Answers: strings.Split(answer, "; ")}
 		argv := words[3:]
 		if c.Watched = argv[0] == "exec"; c.Watched {
 			argv = argv[1:]
@@ -23,7 +24,10 @@ func parseCollectionHistory(text string) *CollectionHistory {
 		if c.Unknown, c.Aborted = answer == "?", answer == "aborted"; c.Unknown {
 			c.Ended = math.MaxInt64
 		}
-		c.Statements, c.Low, c.High = []Statement{{Argv: argv}}, c.Began, c.Ended
+		for text := range strings.SplitSeq(strings.Join(argv, " "), ";") {
+			c.Statements = append(c.Statements, Statement{Argv: strings.Fields(text)})
+		}
+		c.Low, c.High, c.ClockWasLatest = c.Began, c.Ended, true
 		h.Calls = append(h.Calls, c)
 	}
 	return h
@@ -31,6 +35,7 @@ func parseCollectionHistory(text string) *CollectionHistory {
 
 func TestCollectionHistories(t *testing.T) {
 	const push = "0 1 2 rpush c0 x y = 2,"
+	const ttls = push + "0 3 4 set c1 x; pexpire c0 10; pexpire c1 20 = OK; 1; 1,"
 	for _, c := range []struct {
 		name, history string
 		valid         bool
@@ -47,6 +52,12 @@ func TestCollectionHistories(t *testing.T) {
 		{"an abort after a write", push + "1 3 4 watch c0 = OK, 0 5 6 lpop c0 = x, 1 7 8 exec llen c0 = aborted", true},
 		{"a missed write", push + "1 3 4 watch c0 = OK, 0 5 6 lpop c0 = x, 1 7 8 exec llen c0 = 1", false},
 		{"an abort without a write", push + "1 3 4 watch c0 = OK, 1 7 8 exec llen c0 = aborted", false},
+		{"a listing with own writes", push + "0 3 4 incr c3; del c0; keys; dbsize = 1; 1; c3; 1", true},
+		{"a listing without them", push + "0 3 4 incr c3; keys = 1; c0", false},
+		{"a write between two listings", push + "0 3 6 dbsize; dbsize = 1; 2, 1 4 5 incr c3 = 1", false},
+		{"an endless script has an effect", "0 1 0 incr c3; spin = ?, 1 2 3 get c3 = 1", false},
+		{"keys expire in order", ttls + "0 5 40 type c0; type c1 = none; string", true},
+		{"keys expire out of order", ttls + "0 5 40 type c0; type c1 = list; none", false},
 	} {
 		if err := parseCollectionHistory(c.history).CheckLinearizable(); (err == nil) != c.valid {
 			t.Errorf("%s: %v", c.name, err)

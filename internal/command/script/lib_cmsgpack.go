@@ -28,8 +28,8 @@ var msgpackLibrary = lua.Library(map[string]lua.Func{
 	"unpack_limit": func(c lua.Call) int { return unpackLimit(c, c.Int(2), c.IntOr(3, 0)) },
 }, map[string]lua.Value{"_NAME": lua.Constant("cmsgpack"), "_VERSION": lua.Constant("lua-cmsgpack 0.4.0")})
 
-// unpackLimit returns the offset at which to continue (-1 at the end), followed by up to limit values. If both
-// limit and offset are 0, it returns all values and no offset.
+// unpackLimit returns the offset at which to continue (-1 at the end), followed by up to limit values. If
+// both limit and offset are 0, it returns all values and no offset.
 func unpackLimit(c lua.Call, limit, offset int) int {
 	u, all := unpacker{c: c, s: c.Str(1), pos: offset}, limit == 0 && offset == 0
 	if offset < 0 || limit < 0 {

@@ -70,7 +70,8 @@ func memoryInUse() int64 {
 	return int64(m.HeapAlloc + m.StackInuse)
 }
 
-// Each script fills the budget. When it is refused, it must use no more than it holds, and at least a quarter.
+// Each script fills the budget. When it is refused, it must use no more than it holds, and at least a
+// quarter.
 func TestHeldMemoryBoundsRealMemory(t *testing.T) {
 	const budget, noise = 4 << 20, 128 << 10
 	for name, body := range map[string]string{

@@ -51,7 +51,8 @@ func (c *compiler) compileAssignment(at, target, value *node) {
 	}
 }
 
-// compileAssignments evaluates the targets' tables and keys, then the values, and then assigns from the right.
+// compileAssignments evaluates the targets' tables and keys, then the values, and then assigns from the
+// right.
 func (c *compiler) compileAssignments(at *node, targets []*node, values *node) {
 	if len(targets) == 1 && len(values.children) == 1 {
 		c.compileAssignment(at, targets[0], values.children[0])

@@ -1,4 +1,5 @@
-// Package lua implements a deterministic, sandboxed Lua 5.1 interpreter that meters its operations and memory.
+// Package lua implements a deterministic, sandboxed Lua 5.1 interpreter that meters its operations and
+// memory.
 //
 // A program has no access to clocks, files or external randomness, so it gives the same result on every
 // run. As in Redis, its globals are read-only.

@@ -55,8 +55,8 @@ func (t *thread) endList(start int, n int32) {
 	}
 }
 
-// runSimple runs instructions that cannot fail, allocate or call, while there is fuel. It returns the index of
-// the first that it has not run. r holds the registers, and k the constants.
+// runSimple runs instructions that cannot fail, allocate or call, while there is fuel. It returns the index
+// of the first that it has not run. r holds the registers, and k the constants.
 func runSimple(code []instruction, r, k []Value, f *frame, fuel int) (pc int32, left int) {
 	for pc = f.pc; fuel > 0; fuel-- {
 		in := &code[pc]

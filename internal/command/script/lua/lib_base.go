@@ -80,8 +80,8 @@ func rawGet(c Call) int {
 	return c.Return(v)
 }
 
-// tryFirstArg calls the first argument with the values above it. On success, the results are true and those of
-// the call.
+// tryFirstArg calls the first argument with the values above it. On success, the results are true and those
+// of the call.
 func (c Call) tryFirstArg() (results int, err *Error) {
 	if err := c.try(func() { c.callSlot(c.base, many) }); err != nil {
 		c.top = c.base

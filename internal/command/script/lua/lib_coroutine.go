@@ -1,7 +1,7 @@
 package lua
 
-// A coroutine has a stack of its own, and runs inside the call that resumes it. As in Lua 5.1, it cannot yield
-// across a builtin or a metamethod, so a suspended one has no state on Go's stack.
+// A coroutine has a stack of its own, and runs inside the call that resumes it. As in Lua 5.1, it cannot
+// yield across a builtin or a metamethod, so a suspended one has no state on Go's stack.
 
 type threadStatus uint8
 

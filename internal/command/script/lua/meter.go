@@ -119,8 +119,8 @@ func (vm *VM) refuel() {
 	vm.meter.Work(n)
 }
 
-// ChargeBytes counts memory that is about to be allocated. In a builtin, it counts as in use until the builtin
-// returns, because a census cannot see the variables of Go.
+// ChargeBytes counts memory that is about to be allocated. In a builtin, it counts as in use until the
+// builtin returns, because a census cannot see the variables of Go.
 func (vm *VM) ChargeBytes(n int) { vm.allocate(n, n/discount) }
 
 func (vm *VM) allocate(n, discounted int) {

@@ -164,7 +164,8 @@ func floatLength(s string, base int, exponent byte) int {
 	return end
 }
 
-// parseInBase parses a whole string as strtoul does: an overflow saturates, and a negative value wraps around.
+// parseInBase parses a whole string as strtoul does: an overflow saturates, and a negative value wraps
+// around.
 func parseInBase(s string, base int) (n float64, ok bool) {
 	s = skipSpace(s)
 	start := skipSign(s, 0)

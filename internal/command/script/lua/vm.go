@@ -74,7 +74,8 @@ func (vm *VM) Run(p *Program) (result Value, err *Error) {
 	return vm.Invoke(Value{o: &p.main})
 }
 
-// Invoke calls a function, and returns its first result or its error. The result counts as in use from then on.
+// Invoke calls a function, and returns its first result or its error. The result counts as in use from then
+// on.
 func (vm *VM) Invoke(fn Value, args ...Value) (result Value, err *Error) {
 	vm.frame.scratch = 0
 	err = vm.try(func() { result = vm.call(fn, args...) })

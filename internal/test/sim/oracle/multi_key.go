@@ -117,7 +117,7 @@ func (s *multiKeySearch) searchFrom(keys *resptest.Core, left int) bool {
 		switch refused := c.In.Op == step.OpExec && c.Answer == aborted; {
 		case c.Unknown && !s.precedes[i] && next.State() == state:
 			continue // it may as well run later, or never
-		case refused && c.In.Found:
+		case refused && c.In.Watched:
 			// The store may abort a transaction whose watched keys are unchanged: it loses its watches in a
 			// restart, and a write with an unknown outcome counts as a change.
 			next = keys

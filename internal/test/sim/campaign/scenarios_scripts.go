@@ -10,8 +10,8 @@ import (
 
 func init() {
 	collectionScenarios = append(collectionScenarios,
-		faultSpec{"long scripts contend for keys, memory and listings", []faultClass{rowClients}, 15, onScripts(contendingScripts)},
-		faultSpec{"random long scripts and faults", []faultClass{rowRouter, rowKill, rowPartition}, 2, onScripts(randomEventsOnCollections)},
+		faultSpec{"long scripts contend for keys, memory and listings", []faultClass{rowClients}, 12, onScripts(contendingScripts)},
+		faultSpec{"random long scripts and faults", []faultClass{rowRouter, rowKill, rowPartition}, 5, onScripts(randomEventsOnCollections)},
 		faultSpec{"keys expire during a long script", []faultClass{rowClients, rowDelete}, 3, onScripts(expiryDuringScript)})
 }
 

@@ -64,7 +64,7 @@ func (c *Queries) sendCounts(r *Request, partitions reqtable.PartitionSet) {
 		}
 		c.Peers.Send(&c.Peers.Servers[i], &wire.Frame{
 			Type: wire.Count, NoSync: c.Config.Durability.Relaxed(), DB: r.DB,
-			GCHorizon: kv.GCHorizon{Expired: c.Time.Expiry}, Value: byServer[i].Append(nil),
+			GCHorizon: kv.GCHorizon{Expired: c.liveAt(r)}, Value: byServer[i].Append(nil),
 		}, peers.Call{From: peers.ByQuery.Number(r.id), Gen: q.gen, Copy: uint8(len(n.asked))})
 		n.asked, n.calls = append(n.asked, byServer[i]), n.calls+1
 	}

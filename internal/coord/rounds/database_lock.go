@@ -35,6 +35,11 @@ func (l *DatabaseLock) Covers(db kv.DB) bool {
 
 func (l *DatabaseLock) locks(t *Txn, db kv.DB) bool { return l.owner == t && l.Covers(db) }
 
+// Retains reports whether the owner's run still sees records that have expired by this time.
+func (l *DatabaseLock) Retains(expired int64) bool {
+	return l.owner != nil && l.owner.running() && l.owner.Env.Now < expired
+}
+
 func (l *DatabaseLock) beginRun(t *Txn) { l.changed = l.changed && l.owner != t }
 
 func (l *DatabaseLock) noteWrite(db kv.DB) { l.changed = l.changed || l.Covers(db) }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
@@ -153,30 +152,35 @@ func (c *Txns) awaitNewKeys(t *Txn) {
 	c.requestNewKeys(t)
 	c.awaitKeys(t)
 	c.fetchValues(t, t.Keys[from:])
-	for i := from; i < len(t.Keys); i++ {
-		h, now := t.Keys[i], c.Time.Expiry
-		// No other client can have seen a key of a locked database expire, so its clock stands as in Redis, and
-		// a listed key still exists. But the collector may have deleted the pages of an expired collection.
-		if c.Work.Database.locks(t, h.DB) && c.holder(h).foundTree() == nil {
-			now = t.Env.Now
-		}
-		t.checkExpiries(&c.holder(h).Found, now)
-		if c.beginLongRecord(t, h, now); slices.Contains(t.FlushedDBs, h.DB) {
+	for _, h := range t.Keys[from:] {
+		if c.beginLongRecord(t, h, c.chooseExpiryTime(t, h)); slices.Contains(t.FlushedDBs, h.DB) {
 			h.Record.Begin(nil, nil)
 		}
 	}
 }
 
-// maxExpiryReruns keeps checkExpiries from starving a script whose keys expire continuously.
+// maxExpiryReruns keeps chooseExpiryTime from starving a script whose keys expire continuously.
 const maxExpiryReruns = 4
 
-// checkExpiries aborts a run that would see a new key as expired, while it still sees an earlier key that has
-// expired too. Other clients may have seen the new key go, so the run cannot treat it as live.
-func (t *Txn) checkExpiries(found *kv.Head, now int64) {
-	if l := t.long; found.LiveAt(t.Env.Now) && !found.LiveAt(now) && l.firstExpiry <= now && l.expiryReruns < maxExpiryReruns {
+// chooseExpiryTime returns the time at which a long run judges a new key. In Redis that is the start of the
+// script. But other clients may have seen the key expire since, unless the database is locked, and even then
+// the collector may have deleted its pages. If the key's absence contradicts what the run has seen, the run
+// starts again.
+func (c *Txns) chooseExpiryTime(t *Txn, h *LockedKey) int64 {
+	l, o, now := t.long, c.holder(h), c.Time.Expiry
+	locked := c.Work.Database.locks(t, h.DB)
+	if locked && o.foundTree() == nil {
+		now = t.Env.Now
+	}
+	if o.Found.LiveAt(now) || l.expiryReruns == maxExpiryReruns {
+		return now
+	}
+	listed := slices.ContainsFunc(l.listings, func(l *listing) bool { return l.has(h) })
+	if listed || o.Found.LiveAt(t.Env.Now) && (locked || l.firstExpiry <= now) {
 		l.expiryReruns++
 		tree.Abort()
 	}
+	return now
 }
 
 // awaitKeys suspends a long run until its locks and reads are complete.

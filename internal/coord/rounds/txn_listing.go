@@ -27,7 +27,7 @@ type listing struct {
 	indexed int                           // the prefix of Txn.Keys that own covers
 
 	storedCount int64
-	countedAt   int64 // expiry time of storedCount; 0 before the first count
+	counted     bool
 }
 
 // listedKey is a live key.
@@ -65,9 +65,8 @@ func (l *listing) flushed() bool { return slices.Contains(l.t.FlushedDBs, l.db) 
 func (l *listing) list(from kv.Hash, n int) (entries []byte, next kv.Hash) {
 	var keys []listedKey
 	if !l.flushed() {
-		stored := l.load(from.Partition())
-		at, _ := slices.BinarySearchFunc(stored, from, func(k listedKey, h kv.Hash) int { return cmp.Compare(k.hash, h) })
-		stored, next = cutPage(stored[at:], n, 0)
+		var stored []listedKey
+		stored, next = cutPage(keysFrom(l.load(from.Partition()), from), n, 0)
 		for _, k := range stored {
 			if l.t.charge(listedKeyWork); l.t.searchKey(l.db, k.hash, k.Key) < 0 {
 				keys = append(keys, k)
@@ -85,6 +84,18 @@ func (l *listing) list(from kv.Hash, n int) (entries []byte, next kv.Hash) {
 		entries = wire.AppendEntry(entries, &keys[i].Entry)
 	}
 	return entries, next
+}
+
+// has reports whether a key is among the cached ones.
+func (l *listing) has(h *LockedKey) bool {
+	keys := keysFrom(l.stored[h.Hash.Partition()], h.Hash)
+	return h.DB == l.db && len(keys) > 0 && bytes.Equal(keys[0].Key, h.Key)
+}
+
+// keysFrom returns the keys from a position on.
+func keysFrom(keys []listedKey, from kv.Hash) []listedKey {
+	at, _ := slices.BinarySearchFunc(keys, from, func(k listedKey, h kv.Hash) int { return cmp.Compare(k.hash, h) })
+	return keys[at:]
 }
 
 // cutPage returns the first n keys, and further ones with the same hash. next is the position of the rest,
@@ -124,7 +135,7 @@ func (l *listing) load(first kv.Partition) []listedKey {
 			break
 		}
 		if l.stored[p] = nil; empty == nil || !empty(l.db, p) {
-			queries = append(queries, step.Input{Op: step.OpList, DB: l.db, Partition: p, Args: command.Args{N: listPageKeys}})
+			queries = append(queries, step.Input{Op: step.OpList, DB: l.db, Partition: p, Args: command.Args{N: listPageKeys, M: l.t.Env.Now}})
 		}
 	}
 	before := l.bytes
@@ -169,7 +180,7 @@ func (l *listing) count() int64 {
 		if h.Record.Live {
 			own++
 		}
-		if !flushed && l.c.holder(h).Found.LiveAt(l.countedAt) {
+		if !flushed && l.c.holder(h).Found.LiveAt(l.t.Env.Now) {
 			stored--
 		}
 	}
@@ -179,13 +190,13 @@ func (l *listing) count() int64 {
 // countStored returns the number of keys before the transaction. It lists the partitions that the servers
 // cannot count.
 func (l *listing) countStored() int64 {
-	if l.countedAt != 0 {
+	if l.counted {
 		return l.storedCount
 	}
-	l.countedAt = l.c.Time.Expiry
+	l.counted = true
 	left := bytes.Repeat([]byte{0xff}, kv.Partitions/8)
 	for progress := true; progress; {
-		reply := l.t.long.run.Query([]step.Input{{Op: step.OpCount, DB: l.db, Args: command.Args{Value: left}}})[0]
+		reply := l.t.long.run.Query([]step.Input{{Op: step.OpCount, DB: l.db, Args: command.Args{Value: left, M: l.t.Env.Now}}})[0]
 		l.storedCount += reply.N
 		progress, left = !bytes.Equal(left, reply.Bytes), reply.Bytes
 	}

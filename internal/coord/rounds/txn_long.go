@@ -31,7 +31,7 @@ type longTxn struct {
 	awaited   []*LockedKey // keys for which other requests have queued
 
 	firstExpiry  int64 // of the records that the run has found
-	expiryReruns int   // see checkExpiries
+	expiryReruns int   // see chooseExpiryTime
 
 	lists    bool // it needs the lock on database
 	database kv.DB

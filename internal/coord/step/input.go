@@ -79,7 +79,7 @@ const (
 	// OpList lists the live keys of DB in one partition: Partition, Hash (the start), N (the number of keys
 	// wanted; the reply may have fewer). Keys with the same hash are never split between replies. The reply
 	// is ReplyList: Bytes holds the entries (wire.NextEntry), and N is the hash at which to continue, or 0
-	// at the end of the partition.
+	// at the end of the partition. M, unless it is 0, is an earlier expiry time at which keys count as live.
 	OpList
 	// OpFlush empties DB. The reply is command.OK.
 	OpFlush
@@ -100,7 +100,7 @@ const (
 	OpUnblock
 	// OpCount counts the live keys of DB in the partitions in Value (wire.AppendPartitions), as far as
 	// servers can do that without a listing. The reply is ReplyCount: N is the number of keys, and Bytes is
-	// the set of partitions that were not counted.
+	// the set of partitions that were not counted. M is as for OpList.
 	OpCount
 	// OpReadSnapshot reads the connection's snapshot Token: at most M items, after skipping N. The reply has
 	// the snapshot's kind, and may have fewer items. A snapshot allows one read at a time.

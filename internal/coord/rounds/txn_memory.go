@@ -24,7 +24,8 @@ const (
 	// writeBytes is what a write adds: its hint, events and journal rows.
 	lockBytes, writeBytes = 1280, 512
 	// keyCopies, writeCopies and replyCopies are how often a name, a written value and a reply are in memory.
-	keyCopies, writeCopies, replyCopies = 4, 2, 2
+	// A written value is in its record, its operation, the step's effects and the journal's batch.
+	keyCopies, writeCopies, replyCopies = 4, 4, 2
 	// notificationBytes is the memory of a keyChange and of its step.Change.
 	notificationBytes = 256
 	// A transaction is small up to 1/smallShare of the budget. The reserve is 1/reserveShare of it.

@@ -152,7 +152,7 @@ func TestScriptsTakeTurnsWithMemory(t *testing.T) {
 	s := newHarness(t, func(c *step.Config) { c.TxnBytes = 4 << 20 })
 	var fitting, bombs []uint64
 	for i := range 4 {
-		fill := fmt.Sprintf("eval : %s for i = 1, %%d do redis.call('setrange', '%%s%d:' .. i, 9999, 'x') end return 'done'", compute, i)
+		fill := fmt.Sprintf("eval : %s for i = 1, %%d do redis.call('setrange', '%%s%d:' .. i, 4999, 'x') end return 'done'", compute, i)
 		bombs, fitting = append(bombs, s.start(fmt.Sprintf(fill, 1<<30, "bomb"))), append(fitting, s.start(fmt.Sprintf(fill, 120, "k")))
 	}
 	for range 1000 {
@@ -257,21 +257,21 @@ func TestLargeCommandsWaitForMemory(t *testing.T) {
 
 // TestScriptThatHoldsMemory checks the requests around a script that has most of the budget.
 func TestScriptThatHoldsMemory(t *testing.T) {
-	const fill = "redis.call('setrange', KEYS[1], 1400000, 'x')"
+	const fill = "redis.call('setrange', KEYS[1], 700000, 'x')"
 	s := newHarness(t, func(c *step.Config) { c.TxnBytes = 4 << 20 })
 	endless, waiting := s.start("eval a : "+fill+" while true do end"), s.start("eval b : return "+fill)
-	s.wantAnswers("100000", s.start("setrange modest 99999 x"))
+	s.wantAnswers("50000", s.start("setrange modest 49999 x"))
 	s.Pass(1000)
 	s.kill(command.Eval)
 	s.finishSlices()
 	s.wantAnswers("killed", endless)
-	s.wantAnswers("1400001", waiting)
+	s.wantAnswers("700001", waiting)
 
 	holder := s.start("eval c : " + fill + compute + "return redis.call('set', 'd', 1)")
 	blocker := s.start("eval d : redis.call('get', 'e') return " + fill)
 	s.finishSlices()
 	s.wantAnswers("OK", holder)
-	s.wantAnswers("1400001", blocker)
+	s.wantAnswers("700001", blocker)
 	s.requireIdle()
 }
 
@@ -280,7 +280,7 @@ func TestWrongGuessesAreReleased(t *testing.T) {
 	const search = "eval : local i = 0 repeat i = i + 1 until redis.call('exists', 'k' .. i) == 1 "
 	s := newHarness(t, func(c *step.Config) { c.TxnBytes = 4 << 20 })
 	s.want("OK", "set k300 1")
-	s.want("1400001", search+"return redis.call('setrange', 'large', 1400000, 'x')")
+	s.want("700001", search+"return redis.call('setrange', 'large', 700000, 'x')")
 	s.start(search + "while true do end")
 	s.Pass(1000)
 	write := s.start("set k301 1")

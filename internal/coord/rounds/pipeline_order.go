@@ -175,7 +175,7 @@ func (c *Txns) suspend(t *Txn, lead *Op) {
 func (c *Txns) ResumeSuspended() (some bool) {
 	for _, lead := range c.Work.Stalls.takeSuspended() {
 		r, passes, k := lead.Served.First, false, fault.OK
-		if m := &r.Txn.memory; !c.admission.Blocks(r) && (m.used() > m.limit || c.tryChargeUngranted(r.Txn)) {
+		if m := &r.Txn.memory; !c.admission.Blocks(r) && (m.used() > m.limit || c.tryChargeUngranted(r.Txn, m.used())) {
 			passes, k = c.passDatabaseLock(r)
 		}
 		switch {

@@ -71,7 +71,7 @@ func (c *Txns) newLead(r *Request) *Op {
 // joinQueues adds a transaction to the queues of all its keys, at once unless they are very many.
 func (c *Txns) joinQueues(lead *Op, t *Txn) {
 	t.Lead, t.Left = lead.ID, len(t.Keys)
-	if !c.tryChargeUngranted(t) {
+	if !c.tryChargeUngranted(t, t.memory.used()) {
 		c.awaitStartingMemory(t, lead)
 		return
 	}

@@ -95,10 +95,10 @@ func (c *Txns) tryCharge(t *Txn, bytes int64) bool {
 	return true
 }
 
-// tryChargeUngranted is tryCharge for the locks and values that t gets without asking for a grant.
-func (c *Txns) tryChargeUngranted(t *Txn) bool {
+// tryChargeUngranted is tryCharge for memory that t gets without asking for a grant.
+func (c *Txns) tryChargeUngranted(t *Txn, bytes int64) bool {
 	m := &t.memory
-	if m.used() > max(m.charged, m.limit/smallShare) && m.granted == 0 {
+	if bytes > max(m.charged, m.limit/smallShare) && m.granted == 0 {
 		others := c.Work.TxnBytes - m.charged
 		for _, other := range c.Work.Long.txns {
 			others -= other.memory.granted
@@ -107,7 +107,7 @@ func (c *Txns) tryChargeUngranted(t *Txn) bool {
 			return false
 		}
 	}
-	return c.tryCharge(t, m.used())
+	return c.tryCharge(t, bytes)
 }
 
 // awaitStartingMemory suspends a transaction for whose locks there is no memory yet, and stalls its client.
@@ -141,7 +141,7 @@ func (c *Txns) accountForValue(o *Op) bool {
 		o.headSuffices = true
 		t.dropValue(o)
 	}
-	if t.memory.setValue(h, o.ReadValue); h.read == 0 || c.tryChargeUngranted(t) {
+	if t.memory.setValue(h, o.ReadValue); h.read == 0 || c.tryChargeUngranted(t, t.memory.used()) {
 		return true
 	}
 	if h.Needs == command.Value && t.Runs == 0 && !h.dropped {
@@ -175,6 +175,7 @@ func (c *Txns) ensureMemory(t *Txn, extra int64) {
 	m := &t.memory
 	switch bytes := m.used() + extra; {
 	case bytes <= m.granted, bytes <= m.limit/smallShare && c.tryCharge(t, bytes):
+	case !t.running() && bytes <= m.limit/modestShare && c.tryChargeUngranted(t, bytes): // so it can join a batch
 	case bytes > m.limit:
 		t.reclaimGuesses()
 		t.refuse(c.reportOverBudget())

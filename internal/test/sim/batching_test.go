@@ -57,7 +57,7 @@ func TestBatchedStepsFailIndependently(t *testing.T) {
 		"it empties the database": {1, "eval k : redis.call('incr', KEYS[1]) redis.call('flushdb') return 7", "7"},
 		"flushdb":                 {1, "incr k ; flushdb ; incr k", "[3 OK 1]"},
 		"a large value":           {3, "mset c " + long + " k 7", "OK"},
-		"it makes a large value":  {2, "setrange c 2000000 x ; incr k", "[2000001 3]"},
+		"it makes a large value":  {3, "setrange c 100000 x ; incr k", "[100001 3]"},
 		"a failed watch":          {3, "watched set k 9 ; set c 9", "nil"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -201,7 +201,7 @@ func TestBatchesAreBounded(t *testing.T) {
 		{"eval k : for i = 1, 40000 do end return redis.call('incr', KEYS[1])", 40, 4, 10},
 		{"mset k v OWN " + strings.Repeat("v", 512<<10), 150, 3, 6},
 	} {
-		s := newHarness(t, nil)
+		s := newHarness(t, func(c *step.Config) { c.TxnBytes = 2 << 30 }) // so that memory ends no batch
 		var tags []uint64
 		for i := range c.steps {
 			tags = append(tags, s.send(false, strings.Replace(c.step, "OWN", fmt.Sprint(i), 1)))

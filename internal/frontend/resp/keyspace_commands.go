@@ -40,9 +40,7 @@ func (h *keyspaceHandler) scan(c *call) {
 		c.reply(append(c.buffer(), "*2\r\n$1\r\n0\r\n*0\r\n"...))
 		return
 	}
-	if sc.from = kv.Hash(cursor << cursorShift); cursor>>cursorBits != 0 {
-		sc.from = kv.Hash(cursor << (64 - longCursorBits))
-	}
+	sc.from = decodeCursor(cursor)
 	c.startMultiRound(&sc)
 }
 

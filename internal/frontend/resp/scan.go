@@ -37,16 +37,31 @@ type scan struct {
 	errText  string
 }
 
-// cursorBits is the width of a cursor. Lua prints numbers with 14 digits, which hold 46 bits.
+// A cursor has the highest cursorBits of a position, followed by cursorMark. Together they have 46 bits,
+// because Lua prints numbers with 14 digits.
 //
-// Releases up to 0.3.0 return cursors of longCursorBits, which a client may present after an upgrade. Their
-// size identifies them, except in the first 1/131,072 of the keyspace.
+// Releases up to 0.3.0 return the highest longCursorBits without a mark, which a client may present after an
+// upgrade. Any number can be such a cursor, but only one in two million is short enough and ends like the mark.
+// Those releases read a marked cursor as an earlier position, so they repeat keys and skip none.
 const (
-	cursorBits     = 36
+	cursorBits     = 32
+	cursorMarkBits = 14
+	cursorMark     = 0x2b67
 	longCursorBits = 53
 	cursorShift    = 64 - cursorBits
 	subCursorMask  = 1<<cursorShift - 1 // the low bits of a position, which a cursor omits
 )
+
+func encodeCursor(position kv.Hash) uint64 {
+	return uint64(position)>>cursorShift<<cursorMarkBits | cursorMark
+}
+
+func decodeCursor(cursor uint64) kv.Hash {
+	if position := kv.Hash(cursor >> cursorMarkBits << cursorShift); encodeCursor(position) == cursor {
+		return position
+	}
+	return kv.Hash(cursor << (64 - longCursorBits))
+}
 
 // scanPage is one partition's response.
 type scanPage struct {
@@ -104,12 +119,12 @@ func (c *scan) mergePages() bool {
 			c.from, c.width, c.ready = next, 1, true
 			return false
 		case next != 0:
-			c.cursor = uint64(next) >> cursorShift
+			c.cursor = encodeCursor(next)
 			return true
 		case first+i+1 == kv.Partitions:
 			return true // cursor 0: the scan is complete
 		case c.found >= c.count || len(c.body) > c.maxReply/2:
-			c.cursor = uint64(kv.Partition(first+i+1).First()) >> cursorShift
+			c.cursor = encodeCursor(kv.Partition(first + i + 1).First())
 			return true
 		}
 	}

@@ -22,8 +22,8 @@ func scanAll(t *testing.T, r *rig, options ...string) (seen map[string]int, call
 			seen[out[i]]++
 		}
 		cursor = out[2]
-		if n, err := strconv.ParseUint(cursor, 10, 64); err != nil || n >= 1<<53 {
-			t.Fatalf("cursor %q is not exact in a double", cursor)
+		if n, err := strconv.ParseUint(cursor, 10, 64); err != nil || n >= 1e14 {
+			t.Fatalf("cursor %q is not exact when Lua prints it", cursor)
 		}
 		if cursor == "0" {
 			return seen, calls

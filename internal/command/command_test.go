@@ -2,6 +2,7 @@ package command
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -160,5 +161,14 @@ func TestAppendDoesNotCopyValue(t *testing.T) {
 	appendValue(&r, &a, &e)
 	if n := testing.AllocsPerRun(10_000, func() { appendValue(&r, &a, &e) }); n > 0.1 {
 		t.Errorf("each APPEND allocates %v times", n)
+	}
+}
+
+func TestOversizedMGetBuildsNoReply(t *testing.T) {
+	r := &Record{Live: true, Type: kv.TypeString, Value: make([]byte, 1<<20)}
+	rs := slices.Repeat([]*Record{r}, MaxReplyBytes/len(r.Value)+1)
+	reply := MGet.Do(rs, make([]Args, len(rs)), &Env{}, func(int, Change) { t.Fatal("a value was copied") })
+	if reply.Text != ErrReplyTooLarge {
+		t.Errorf("the reply is %q", reply.Text)
 	}
 }

@@ -54,8 +54,9 @@ func TestMigrateToRedis(t *testing.T) {
 	wantPrefix(t, migrate(t, db, addr, "list", 0, 5000), "NOKEY")
 
 	tx := db.TxPipeline()
-	tx.MSet(ctx, "a", "1", "b", "2")
+	tx.Set(ctx, "a", "1", 0)
 	tx.Migrate(ctx, host, port, "a", 0, 5*time.Second)
+	tx.Set(ctx, "b", "2", 0)
 	tx.Migrate(ctx, host, port, "b", 0, 5*time.Second)
 	_, err := tx.Exec(ctx)
 	check(t, err)

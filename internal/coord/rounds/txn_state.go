@@ -30,6 +30,7 @@ type Txn struct {
 	memory     txnMemory
 	window     window
 	long       *longTxn           // nil while its runs are ordinary ones
+	script     *scriptStore       // of the statement that is running, if that is a script
 	scriptKind command.ScriptKind // command.Builtin if no statement is a client's script
 
 	Batched  []*Txn // transactions batched with this one

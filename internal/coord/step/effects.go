@@ -52,6 +52,13 @@ type Reply struct {
 	Snapshot uint64
 }
 
+// RunningScripts is what INFO and FUNCTION STATS show of the scripts in progress.
+type RunningScripts struct {
+	Bytes          int64          // granted to their interpreters: see command.Store.Hold
+	Function       command.Script // the oldest call of a function, or nil
+	FunctionMillis int64          // its age
+}
+
 // Lane is a step's output to one server.
 type Lane struct {
 	Link  LinkID // the server's connection; 0 if none yet
@@ -210,6 +217,8 @@ type Effects struct {
 	ExpiredFields      int64 // expired hash fields that writes removed
 	Evicted            int64 // keys deleted to enforce Limit
 	Blocked            int   // clients that wait for an element
+	// Scripts describes the scripts in progress at the end of the step.
+	Scripts RunningScripts
 	// Stored counts one replica of the live keys of all databases, as of the last heartbeats.
 	Stored wire.Keyspace
 	TickAt int64 // when the next InTick is due, as Now.Mono; a later step may change it

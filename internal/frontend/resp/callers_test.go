@@ -193,7 +193,9 @@ func TestFollowUpsRunOnlyAfterASuccessfulStep(t *testing.T) {
 	if expect(t, r.transact("CLIENT UNBLOCK 2"), "*-1"); r.batch[len(r.batch)-1].Op != step.OpExec {
 		t.Error("an aborted transaction has sent a request")
 	}
-	expect(t, r.transact("MIGRATE host 1 n 0 0", "SET n 1"), "-"+errExecAbort)
+	for _, next := range []string{"SET n 1", "FLUSHDB", "DBSIZE", "SORT list BY *"} {
+		expect(t, r.transact("MIGRATE host 1 n 0 0", next), "-"+errExecAbort)
+	}
 }
 
 func TestKillNamesTheKindOfScript(t *testing.T) {

@@ -123,11 +123,10 @@ func pickClients(list []Client, ids [][]byte) (picked []Client, ok bool) {
 	return picked, true
 }
 
+// setReplyMode runs CLIENT REPLY. In a transaction the mode applies after EXEC, whose reply stays complete:
+// Redis omits elements from it, which no client can parse.
 func (h *clientHandler) setReplyMode(c *call) {
 	switch {
-	// EXEC must return one reply for each queued command.
-	case c.nested:
-		c.fail("ERR CLIENT REPLY is not allowed inside a transaction")
 	case command.EqualFold(c.argv[2], "on"):
 		c.client.replyMode = replyOn
 		c.ok()

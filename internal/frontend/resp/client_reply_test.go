@@ -18,6 +18,9 @@ func TestClientReplyModes(t *testing.T) {
 		{"RESET\r\nPING\r\n", "+RESET\r\n+PONG\r\n"},
 		{"CLIENT REPLY OFF\r\nPING\r\n", ""},
 		{"CLIENT REPLY ON\r\nPING\r\n", "+OK\r\n+PONG\r\n"},
+		{"MULTI\r\nCLIENT REPLY ON\r\nEXEC\r\n", "+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n"},
+		{"MULTI\r\nCLIENT REPLY SKIP\r\nEXEC\r\nGET k\r\nPING\r\n", "+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n+PONG\r\n"},
+		{"MULTI\r\nCLIENT REPLY OFF\r\nEXEC\r\nGET k\r\nPING\r\nRESET\r\n", "+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n+RESET\r\n"},
 		{"CLIENT REPLY NOPE\r\n", "-ERR syntax error\r\n"},
 	} {
 		r.hold = true

@@ -1,16 +1,22 @@
 package resp
 
 import (
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/script"
 	"github.com/distributedstorage/ds/internal/command/spec"
+	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
 // functionHandler implements FUNCTION. FCALL is a variant of EVAL: see scriptHandler.
 type functionHandler struct {
-	host ScriptHost
+	host interface {
+		ScriptHost
+		StatsHost
+	}
 }
 
 // libraryChange is a parsed command that changes the libraries. It returns the new set, or an error reply.
@@ -195,11 +201,27 @@ func (h *functionHandler) dump(c *call) {
 	c.reply(appendBulk(c.buffer(), currentLibraries(h.host).Dump()))
 }
 
-// stats never finds a running function, because no other command runs while a function does.
+// appendRunningFunction describes the oldest of the functions in progress.
+func appendRunningFunction(b []byte, running step.RunningScripts, resp3 bool) []byte {
+	f, ok := running.Function.(*script.Call)
+	if !ok {
+		return appendNull(b, resp3)
+	}
+	name, verb := f.Script.Name(), "fcall"
+	if f.ReadOnly {
+		verb = "fcall_ro"
+	}
+	words := slices.Concat([]string{verb, name, strconv.Itoa(len(f.Keys))}, f.Keys, f.Args)
+	b = appendBulkString(appendBulkString(appendMap(b, 3, resp3), "name"), name)
+	b = appendStrings(appendBulkString(b, "command"), words)
+	return appendInt(appendBulkString(b, "duration_ms"), running.FunctionMillis)
+}
+
 func (h *functionHandler) stats(c *call) {
 	libraries, functions := currentLibraries(h.host).Count()
 	resp3 := c.client.Resp3
-	b := appendNull(appendBulkString(appendMap(c.buffer(), 2, resp3), "running_script"), resp3)
+	b := appendBulkString(appendMap(c.buffer(), 2, resp3), "running_script")
+	b = appendRunningFunction(b, h.host.ServerInfo().Scripts, resp3)
 	b = appendMap(appendBulkString(appendMap(appendBulkString(b, "engines"), 1, resp3), "LUA"), 2, resp3)
 	b = appendInt(appendBulkString(b, "libraries_count"), int64(libraries))
 	c.reply(appendInt(appendBulkString(b, "functions_count"), int64(functions)))

@@ -260,6 +260,8 @@ type ServerInfo struct {
 	TrackedKeys         int64 // keys that those clients may have cached
 	TrackedReaders      int64 // pairs of a tracked key and a client
 	TrackedPrefixes     int64 // distinct BCAST prefixes
+	EvictedClients      int64 // disconnected because others needed their memory
+	Scripts             step.RunningScripts
 	CachedScripts       int64 // scripts that EVALSHA can call
 	Libraries           int64 // function libraries
 	Functions           int64

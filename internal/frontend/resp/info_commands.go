@@ -46,7 +46,7 @@ func (h *infoHandler) info(c *call) {
 		return all || slices.Contains(wanted, name) || defaults && !slices.Contains(nonDefaultSections, name)
 	}
 	var b []byte
-	for _, sec := range f.sections(h.host.WallMicros(), c.client.cluster, h.cluster.roleFields(c.client.cluster)) {
+	for _, sec := range f.sections(c.wallMicros(h.host), c.client.cluster, h.cluster.roleFields(c.client.cluster)) {
 		if picks(sec.name) {
 			b = sec.append(b)
 		}
@@ -130,7 +130,7 @@ func (f *ServerInfo) sections(wallMicros int64, cluster *Cluster, role []Setting
 			{"used_memory_peak", n(f.PeakResident)}, {"used_memory_peak_human", humanBytes(f.PeakResident)},
 			{"used_memory_peak_perc", fmt.Sprintf("%.2f%%", 100*float64(f.Resident)/float64(max(f.PeakResident, 1)))},
 			{"used_memory_dataset", n(f.DataBytes)},
-			{"used_memory_lua", "0"}, {"used_memory_lua_human", "0B"}, // no interpreter outlives its script
+			{"used_memory_lua", n(f.Scripts.Bytes)}, {"used_memory_lua_human", humanBytes(f.Scripts.Bytes)},
 			{"total_system_memory", n(f.MemoryLimit)}, {"total_system_memory_human", humanBytes(f.MemoryLimit)},
 			{"maxmemory", n(f.Limit.Bytes)}, {"maxmemory_human", humanBytes(f.Limit.Bytes)},
 			{"maxmemory_policy", f.Limit.Policy.String()}, {"mem_fragmentation_ratio", fmt.Sprintf("%.2f", float64(f.Resident)/float64(max(f.UsedMemory, 1)))}, {"mem_allocator", "go"},
@@ -147,7 +147,7 @@ func (f *ServerInfo) sections(wallMicros int64, cluster *Cluster, role []Setting
 			{"instantaneous_ops_per_sec", n(f.OpsPerSecond)}, {"total_net_input_bytes", n(f.NetInput)},
 			{"total_net_output_bytes", n(f.NetOutput)}, {"instantaneous_input_kbps", kilobytes(f.InputPerSecond)},
 			{"instantaneous_output_kbps", kilobytes(f.OutputPerSecond)}, {"rejected_connections", n(f.RejectedConnections)},
-			{"expired_subkeys", n(f.ExpiredFields)}, {"evicted_clients", "0"}, // there is no maxmemory-clients
+			{"expired_subkeys", n(f.ExpiredFields)}, {"evicted_clients", n(f.EvictedClients)},
 			{"expired_keys", n(f.ExpiredKeys)}, {"evicted_keys", n(f.EvictedKeys)}, {"keyspace_hits", n(c.hits)},
 			{"keyspace_misses", n(c.misses)}, {"pubsub_channels", n(f.Channels)}, {"pubsub_patterns", n(f.Patterns)},
 			{"pubsubshard_channels", n(f.ShardChannels)}, {"tracking_total_keys", n(f.TrackedKeys)},

@@ -2,6 +2,7 @@ package resp
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -78,6 +79,29 @@ func (h *migrateHandler) migrate(c *call) {
 	}
 	m.greeting = append(m.greeting, []string{"SELECT", strconv.FormatInt(options.DB, 10)})
 	c.startMultiRound(m)
+}
+
+// addMigrated records the keys of a queued MIGRATE, which runs after the transaction's atomic step.
+func (t *transaction) addMigrated(argv [][]byte) {
+	options, text := spec.ParseMigration(argv)
+	if text != "" {
+		return
+	}
+	if t.migrated == nil {
+		t.migrated = map[string]bool{}
+	}
+	for _, key := range argv[options.From:options.To] {
+		t.migrated[string(key)] = true
+		t.memory += queuedKeyBytes + len(key)
+	}
+}
+
+// mayAccessMigrated reports whether the order of p and the queued MIGRATEs matters.
+func (t *transaction) mayAccessMigrated(p *step.Statement) bool {
+	if p == nil || len(t.migrated) == 0 {
+		return false
+	}
+	return len(p.Keys) == 0 || !p.DeclaresKeys() || slices.ContainsFunc(p.Keys, func(key []byte) bool { return t.migrated[string(key)] })
 }
 
 func (m *migration) runnable() bool { return m.pending == 0 }

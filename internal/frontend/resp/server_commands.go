@@ -55,7 +55,7 @@ func replicaOf(c *call) {
 
 // lastSave replies with the current time, because every acknowledged write is already saved.
 func (h *serverHandler) lastSave(c *call) {
-	c.reply(appendInt(c.buffer(), h.host.Now()/1000))
+	c.reply(appendInt(c.buffer(), c.wallMicros(h.host)/1e6))
 }
 
 // bgSave writes no dump. It succeeds with Redis' replies, on which programs of earlier releases rely.

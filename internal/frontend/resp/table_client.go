@@ -14,7 +14,7 @@ func clientCommands() []commandSpec {
 		{name: "client|pause", differs: "servers keep removing expired keys during a pause.", run: pauseFamily.run((*pauseHandler).pause)},
 		{name: "client|unpause", run: pauseFamily.run((*pauseHandler).unpause)},
 		{name: "client|unblock", inMulti: afterStep, run: clientFamily.run((*clientHandler).unblock)},
-		{name: "client|reply", run: clientFamily.run((*clientHandler).setReplyMode)},
+		{name: "client|reply", differs: "in a transaction, it applies to the commands after `EXEC`.", run: clientFamily.run((*clientHandler).setReplyMode)},
 		{name: "client|setinfo", run: clientFamily.run((*clientHandler).setInfo)},
 		{name: "client|capa", differs: "does nothing, because followers proxy their clients and never redirect them.", run: stateless(replyOK)},
 		{name: "client|no-touch", run: clientFamily.run((*clientHandler).noTouch)},

@@ -43,9 +43,9 @@ type transaction struct {
 	writes   bool // some command may write; see queuedCommand.writes
 	db       kv.DB
 	commands []queuedCommand
-	bytes    int  // of the commands' arguments
-	memory   int  // estimated bytes that the commands occupy
-	migrates bool // a MIGRATE is queued
+	bytes    int             // of the commands' arguments
+	memory   int             // estimated bytes that the commands occupy
+	migrated map[string]bool // the keys of the queued MIGRATEs
 	// watching is set from the first WATCH, before MULTI, until UNWATCH or the end of the transaction.
 	watching bool
 }
@@ -160,12 +160,15 @@ func (h *transactionHandler) add(c *call) string {
 	switch limit := c.client.limits.MaxTransaction; {
 	case m.swaps() || c.cmd.inMulti == swapsDBs && (m.watching || len(m.commands) > 0):
 		return "ERR swapdb must be the only command of its transaction, without WATCH"
-	case m.migrates && it.stmt != nil: // it would run before the MIGRATE
-		return "ERR migrate must follow all other commands on keys in its transaction"
+	case m.mayAccessMigrated(it.stmt): // it would run before the MIGRATE
+		return "ERR migrate must follow all commands of its transaction that may access its keys"
 	case m.memory > limit:
 		return transactionLimitText(limit)
 	}
-	m.writes, m.migrates = m.writes || it.writes(), m.migrates || c.cmd.inMulti == afterStep && c.cmd.HasKeys()
+	if c.cmd.name == "migrate" {
+		m.addMigrated(argv)
+	}
+	m.writes = m.writes || it.writes()
 	m.commands = append(step.Grow(m.commands, max(1, usualCommands-len(m.commands))), it)
 	return ""
 }
@@ -295,6 +298,8 @@ func (h *transactionHandler) renderExec(b []byte, res response) []byte {
 		}
 	}
 	switch {
+	case res.Fault == fault.ScriptBusy, res.Fault == fault.FunctionBusy:
+		return appendError(b, errExecAbortPrefix+res.failureText())
 	case res.failed():
 		return res.appendFailure(b)
 	case res.Code == command.Nil && sl.resp3:

@@ -221,7 +221,9 @@ func (c *Conn) discardOutput() {
 
 // close closes the connection immediately. Only the first reason is recorded.
 func (c *Conn) close(reason string) {
-	c.reason.CompareAndSwap(nil, &reason)
+	if c.reason.CompareAndSwap(nil, &reason) && isEviction(reason) {
+		c.server.stats.evictedClients.Add(1)
+	}
 	c.aborted.Store(true)
 	c.out.Close()
 	c.socket.Wake()

@@ -1,6 +1,8 @@
 package respserver
 
 import (
+	"strings"
+
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
@@ -39,6 +41,11 @@ const (
 	reasonHandshake     = "the TLS handshake failed: "             // followed by the cause
 	reasonAccept        = "the connection could not be accepted: " // followed by the cause
 )
+
+// isEviction reports whether the reason is that all clients together hold too much memory.
+func isEviction(reason string) bool {
+	return reason == reasonLargestHolder || strings.HasSuffix(reason, reasonPressure)
+}
 
 // Reasons lists the possible reasons of EventClosed.
 var Reasons = []string{

@@ -109,6 +109,7 @@ func (h *host) ResetStat() {
 	st.expired.Store(0)
 	st.expiredFields.Store(0)
 	st.evicted.Store(0)
+	st.evictedClients.Store(0)
 	st.in.Store(0)
 	st.out.Store(0)
 }
@@ -175,6 +176,7 @@ func (h *host) ServerInfo() resp.ServerInfo {
 		TotalConnections: s.stats.opened.Load(), RejectedConnections: s.stats.rejected.Load(),
 		ExpiredKeys: s.stats.expired.Load(), ExpiredFields: s.stats.expiredFields.Load(),
 		EvictedKeys: s.stats.evicted.Load(), DataBytes: int64(s.keyspace.Load().Bytes),
+		EvictedClients: s.stats.evictedClients.Load(), Scripts: s.runningScripts(),
 		NetInput: s.stats.in.Load(), NetOutput: s.stats.out.Load(),
 		OpsPerSecond: s.throughput.ops.perSecond.Load(), InputPerSecond: s.throughput.in.perSecond.Load(), OutputPerSecond: s.throughput.out.perSecond.Load(),
 	}

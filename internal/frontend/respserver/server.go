@@ -63,9 +63,10 @@ type Server struct {
 	keyspace     atomic.Pointer[wire.Keyspace] // keyspace totals from the servers
 	lastKeyspace wire.Keyspace                 // copy of keyspace; guarded by the engine's lock
 	loading      atomic.Bool
-	blocked      atomic.Int64  // clients that wait for an element
-	denying      atomic.Int32  // connections that protected mode is closing
-	probes       atomic.Uint32 // probes so far, for round robin over the loops
+	blocked      atomic.Int64                        // clients that wait for an element
+	running      atomic.Pointer[step.RunningScripts] // nil until the first long script
+	denying      atomic.Int32                        // connections that protected mode is closing
+	probes       atomic.Uint32                       // probes so far, for round robin over the loops
 	settings     settings
 	users        users
 	slow         slowLog
@@ -76,7 +77,7 @@ type Server struct {
 
 // stats are counted since the start, or since CONFIG RESETSTAT.
 type stats struct {
-	opened, rejected, denied, expired, expiredFields, evicted, in, out atomic.Int64
+	opened, rejected, denied, expired, expiredFields, evicted, evictedClients, in, out atomic.Int64
 }
 
 // Stats is a snapshot of the Server's counters.
@@ -181,11 +182,14 @@ func (s *Server) port() int {
 	return 0
 }
 
-// RecordKeyspace updates the counts of expired and evicted keys, the keyspace totals and the number of
-// blocked clients from a step's effects.
+// RecordKeyspace updates the counts of expired and evicted keys, the keyspace totals, the number of
+// blocked clients and the running scripts from a step's effects.
 func (s *Server) RecordKeyspace(e *step.Effects) {
 	if n := int64(e.Blocked); n != s.blocked.Load() {
 		s.blocked.Store(n)
+	}
+	if e.Scripts != s.runningScripts() {
+		s.running.Store(new(e.Scripts))
 	}
 	if e.Expired+e.ExpiredFields+e.Evicted > 0 {
 		s.stats.expiredFields.Add(e.ExpiredFields)
@@ -197,6 +201,13 @@ func (s *Server) RecordKeyspace(e *step.Effects) {
 		held := e.Stored
 		s.keyspace.Store(&held)
 	}
+}
+
+func (s *Server) runningScripts() step.RunningScripts {
+	if r := s.running.Load(); r != nil {
+		return *r
+	}
+	return step.RunningScripts{}
 }
 
 // SetLoading sets INFO's loading field, which shows that requests are waiting for servers.

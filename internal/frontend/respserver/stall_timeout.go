@@ -12,8 +12,9 @@ import (
 
 // progress tracks a client's progress. Server.stalls guards it.
 type progress struct {
-	goal  int64 // total bytes transferred that count as progress; 0 = none is required
-	since int64 // time of the last progress, in milliseconds since monoOrigin
+	goal       int64 // total bytes transferred that count as progress; 0 = none is required
+	queuedGoal int64 // memory of the open transaction that also counts; it far exceeds the bytes sent
+	since      int64 // time of the last progress, in milliseconds since monoOrigin
 }
 
 // progressDivisor sets the fraction of its buffered bytes that a client must transfer to make progress.
@@ -57,7 +58,8 @@ func (c *Conn) measureStall(now int64) (st stall) {
 	c.mu.Lock()
 	c.updateChargeLocked()
 	unread, unsent := c.out.Pending(), c.mu.session.HasPartialCommand() && !c.throttled.Load()
-	st.inTransaction = unread == 0 && !unsent && c.mu.session.TransactionBytes() > 0 && !c.throttled.Load()
+	queued := int64(c.mu.session.TransactionBytes())
+	st.inTransaction = unread == 0 && !unsent && queued > 0 && !c.throttled.Load()
 	st.requests = c.mu.requestCharge
 	if st.replies = c.unreadRepliesLocked(); st.replies <= exemptBytes {
 		st.replies = 0
@@ -68,8 +70,9 @@ func (c *Conn) measureStall(now int64) (st stall) {
 		return st
 	}
 	moved := c.received.Load() + c.out.Written() - int64(c.socket.UnackedBytes())
-	if c.progress.goal == 0 || moved >= c.progress.goal {
-		c.progress = progress{moved + 1 + (int64(unread)+st.requests)/progressDivisor, now}
+	if c.progress.goal == 0 || moved >= c.progress.goal || queued >= c.progress.queuedGoal {
+		more := 1 + (int64(unread)+st.requests)/progressDivisor
+		c.progress = progress{goal: moved + more, queuedGoal: queued + more, since: now}
 	}
 	st.millis = now - max(c.progress.since, c.resumed.Load())
 	if st.reason = reasonStalled; unread > 0 {

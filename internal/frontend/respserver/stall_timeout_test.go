@@ -113,3 +113,47 @@ func TestSubscribersThatDoNotRead(t *testing.T) {
 	default:
 	}
 }
+
+// Under memory pressure, a client may keep a large transaction open only while it adds to it.
+func TestOpenTransactionUnderPressure(t *testing.T) {
+	events := make(chan Event, 10)
+	s, _ := startPort(t, func(c *Config) {
+		disableReaper(c)
+		collectEvents(events)(c)
+		c.RequestBytes = 1 << 20
+	})
+	k, now := dial(t, s), monoMillis()
+	k.send("MULTI\r\n")
+	k.want("+OK")
+	holder := s.connections()[0]
+	survives := func(commands int, millis int64) bool {
+		k.send(strings.Repeat("INCR n\r\n", commands))
+		for range commands {
+			k.want("+QUEUED")
+		}
+		waitFor(t, func() bool { return holder.out.Pending() == 0 })
+		now += millis
+		s.closeStalled(now)
+		return !holder.aborted.Load()
+	}
+	if !survives(8000, 0) || !survives(0, minute) {
+		t.Fatal("disconnected without memory pressure")
+	}
+	other := dial(t, s)
+	other.send(set("a", 100_000) + strings.Repeat("a", 100_000) + "\r\n")
+	waitFor(t, s.requests.underPressure)
+	for range 5 {
+		if !survives(100, second) { // the pace of a distant client that awaits each QUEUED
+			t.Fatal("disconnected while it sends its transaction")
+		}
+	}
+	if survives(0, second) {
+		t.Fatal("the idle client keeps its memory")
+	}
+	other.want("+OK")
+	wantClosed(t, events, reasonStalled+reasonPressure)
+	other.send("INFO stats\r\n")
+	for other.line() != "expired_subkeys:0" {
+	}
+	other.want("evicted_clients:1")
+}

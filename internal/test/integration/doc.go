@@ -42,6 +42,9 @@
 //   - more data than memory, corruption on one disk, kill -9 during reads: TestDataLargerThanMemory
 //   - exhausted address space or file descriptors: TestServerOutOfMemory,
 //     TestRouterOutOfMemory, TestServerOutOfDescriptors, TestRouterCrowdedWithClients
+//   - scripts that never end, or exhaust memory; a router that stops during a script: TestEndlessScripts,
+//     TestScriptsThatExhaustMemory, TestRouterStopsDuringScript
+//   - transactions up to and beyond their budget: TestLargeTransactions, TestTransactionsBeyondTheBudget
 //   - FLUSHDB while replicas are down; expiry racing kills: TestFlushWhileReplicasAreDown, TestExpiryRacesKills
 //   - log rate limiting during persistent faults: TestPersistentFaultsDoNotFloodLog
 //   - SIGHUP and a closed log pipe; failing system calls (needs strace):

@@ -20,6 +20,7 @@ type Program struct {
 	Name   string
 	Binary string
 	Args   []string // without --data
+	Env    []string // additional environment variables
 	Dir    string   // data directory; empty for none
 
 	log      *logBuffer
@@ -39,6 +40,7 @@ func (p *Program) Start() error {
 		return fmt.Errorf("%s is already running", p.Name)
 	}
 	p.cmd = exec.Command(p.Binary, p.Args...)
+	p.cmd.Env = append(os.Environ(), p.Env...)
 	if p.Dir != "" {
 		p.cmd.Args = append(p.cmd.Args, "--data", p.Dir)
 	}

@@ -57,6 +57,8 @@ func (c *Rounds) fail(o *Op, k fault.Kind) {
 	switch {
 	case o.MaybeSent:
 		k = fault.Unknown
+	case k == fault.NoServer && c.Txns.retryRead(o):
+		return
 	case k == fault.Busy && c.Failed:
 		k = fault.NoJournal
 	case k == fault.Corrupt && o.DB == kv.Pages:

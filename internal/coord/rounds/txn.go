@@ -189,7 +189,7 @@ func (c *Txns) abort(t *Txn, k fault.Kind, refusal string) {
 
 // Advance does the work of transactions that no response triggers. Call it at the end of each step.
 func (c *Txns) Advance() {
-	c.advanceWindows()
 	c.advanceLocking()
+	c.advanceWindows()
 	c.grantMemory()
 }

@@ -35,7 +35,7 @@ func (c *Work) locksGradually(t *Txn) bool { return t.declared > 4*c.windowSize(
 // advanceLocking makes the long transactions join more of the queues of their keys.
 func (c *Txns) advanceLocking() {
 	for i := 0; i < len(c.Work.Long.txns); i++ { // transactions may end or start meanwhile
-		if t := c.Work.Long.txns[i]; t.unqueued > 0 && len(t.window.backlog) == 0 {
+		if t := c.Work.Long.txns[i]; t.unqueued > 0 && len(t.window.backlog) < c.Work.windowSize() {
 			t.Left++ // keeps t from running inside queueForKeys
 			c.queueForKeys(t)
 			c.countReadyKey(t)
@@ -46,14 +46,24 @@ func (c *Txns) advanceLocking() {
 // pace calls send, which transfers about this many bytes for o, as soon as t's window has room.
 func (c *Txns) pace(t *Txn, o *Op, bytes int, send func(*Txns, *Op)) {
 	w, p := &t.window, pacedOp{o, 1 + bytes/bytesPerRequest, send}
-	if len(w.backlog) == 0 && w.inFlight < c.Work.windowSize() {
+	if len(w.backlog) == 0 && o.KeyIndex < maxWindow && w.inFlight < c.Work.windowSize() {
 		c.enterWindow(w, p)
 		return
 	}
-	if len(w.backlog) == 0 {
-		c.Work.addWindow(w)
+	c.Work.holdBack(w, p)
+}
+
+// retryRead holds back the failed read of a long transaction while the key's servers are expected to connect,
+// and reports whether it did. Its own long step may have made them disconnect.
+func (c *Txns) retryRead(o *Op) bool {
+	t := o.Txn
+	if o.Kind != KindLocked || t == nil || t.Ran || !t.registered() || !c.admission.AwaitsServers(o.Partition()) {
+		return false
 	}
-	o.Phase, w.backlog = PhaseWindow, append(w.backlog, p)
+	o.leaveWindow()
+	o.Gen++
+	c.Work.holdBack(&t.window, pacedOp{o, 1, (*Txns).readKey})
+	return true
 }
 
 func (c *Txns) enterWindow(w *window, p pacedOp) {
@@ -73,16 +83,33 @@ func (o *Op) leaveWindow() {
 // advanceWindows sends the requests for which there is room now.
 func (c *Txns) advanceWindows() {
 	for i := 0; i < len(c.Work.windows); i++ { // sending may add windows
-		for w := c.Work.windows[i]; len(w.backlog) > 0 && w.inFlight < c.Work.windowSize(); {
-			p := w.backlog[0]
-			w.backlog = w.backlog[1:]
-			c.enterWindow(w, p)
-		}
+		c.advanceWindow(c.Work.windows[i])
 	}
 	c.Work.dropIdleWindows()
 }
 
-func (c *Work) addWindow(w *window) { c.windows = append(c.windows, w) }
+// advanceWindow sends a limited number of requests, because those for a server that is down end at once.
+func (c *Txns) advanceWindow(w *window) {
+	for sent := 0; len(w.backlog) > 0 && w.inFlight < c.Work.windowSize(); sent++ {
+		p := w.backlog[0]
+		if up, _ := c.Peers.Up(p.o.Partition()); (up == 0 || !p.o.New) && c.admission.AwaitsServers(p.o.Partition()) {
+			return
+		}
+		if sent == maxWindow {
+			c.Time.TickWithin(1)
+			return
+		}
+		w.backlog = w.backlog[1:]
+		c.enterWindow(w, p)
+	}
+}
+
+func (c *Work) holdBack(w *window, p pacedOp) {
+	if len(w.backlog) == 0 {
+		c.windows = append(c.windows, w)
+	}
+	p.o.Phase, w.backlog = PhaseWindow, append(w.backlog, p)
+}
 
 func (c *Work) dropIdleWindows() {
 	c.windows = slices.DeleteFunc(c.windows, func(w *window) bool { return len(w.backlog) == 0 })

@@ -317,3 +317,25 @@ func TestLargeTransactionsLockGradually(t *testing.T) {
 	}
 	s.requireIdle()
 }
+
+// TestLargeTransactionSurvivesItsOwnPause lets the servers disconnect during a long step of the router.
+func TestLargeTransactionSurvivesItsOwnPause(t *testing.T) {
+	s := newHarness(t, func(c *step.Config) { c.LaneOperations = 16 })
+	line := "exists"
+	for i := range 100 {
+		line += fmt.Sprint(" k", i)
+	}
+	s.want("OK", "set k0 1")
+	tag := s.send(false, line)
+	s.now.Wall, s.now.Mono = s.now.Wall+3000, s.now.Mono+3e9
+	for _, srv := range s.Servers {
+		srv.Kill()
+	}
+	s.Pass(100)
+	for _, srv := range s.Servers {
+		must(srv.Start())
+	}
+	s.Pass(1000)
+	s.wantAnswers("1", tag)
+	s.requireIdle()
+}

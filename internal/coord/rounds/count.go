@@ -53,7 +53,7 @@ func (c *Queries) sendCounts(r *Request, partitions reqtable.PartitionSet) {
 		if !partitions.Has(p) || c.Hints.Table.PartLen(p) > 0 {
 			continue
 		}
-		if s := c.chooseCounter(p, n.late); s != nil {
+		if s := c.chooseCounter(p, n.late); s != nil && (r.Args.M == 0 || !c.History.Suspect.Any(p)) {
 			byServer[s.Number].Add(p)
 			q.waitSeq = max(q.waitSeq, c.Hints.Partitions.EndSeq[p])
 		}

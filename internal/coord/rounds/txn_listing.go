@@ -54,6 +54,7 @@ func (c *Txns) openListing(t *Txn, db kv.DB) *listing {
 		}
 	}
 	c.Stats.Listings++
+	c.reads.History.ObserveExpired(&c.Work.Ops.Get(t.Lead).Write, t.Env.Now) // it may omit expired keys
 	l := &listing{c: c, t: t, db: db, readAhead: 1, stored: map[kv.Partition][]listedKey{}, own: map[kv.Partition][]*LockedKey{}}
 	t.long.listings = append(t.long.listings, l)
 	return l
@@ -156,13 +157,23 @@ func (l *listing) load(first kv.Partition) []listedKey {
 	return l.stored[first]
 }
 
+// addPage caches the live keys of a page. A router crash may have left a record on one replica only. Such a
+// key is read, so that late correction keeps what the run has seen from being undone.
 func (l *listing) addPage(p kv.Partition, page []byte) {
 	keys, size := l.stored[p], int64(len(page))
 	var e wire.Entry
+	var reads []step.Input
 	for rest, ok := wire.NextEntry(page, &e); ok; rest, ok = wire.NextEntry(rest, &e) {
 		l.t.charge(listedKeyWork)
-		keys, size = append(keys, listedKey{kv.HashKey(l.db, e.Key), e}), size+listedKeyBytes
+		hash := kv.HashKey(l.db, e.Key)
+		if l.c.reads.History.Suspect.Has(p, e.Head.Version) && l.t.searchKey(l.db, hash, e.Key) < 0 {
+			reads = append(reads, step.Input{Cmd: command.Exists, DB: l.db, Key: e.Key})
+		}
+		if e.Head.LiveAt(l.t.Env.Now) {
+			keys, size = append(keys, listedKey{hash, e}), size+listedKeyBytes
+		}
 	}
+	l.t.long.run.Query(reads)
 	l.stored[p], l.bytes = keys, l.bytes+size
 	l.c.reserve(l.t, size)
 }

@@ -80,6 +80,7 @@ const (
 	// wanted; the reply may have fewer). Keys with the same hash are never split between replies. The reply
 	// is ReplyList: Bytes holds the entries (wire.NextEntry), and N is the hash at which to continue, or 0
 	// at the end of the partition. M, unless it is 0, is an earlier expiry time at which keys count as live.
+	// The entries then include all records with suspect versions, and OpCount skips their partitions.
 	OpList
 	// OpFlush empties DB. The reply is command.OK.
 	OpFlush

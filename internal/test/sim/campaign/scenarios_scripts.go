@@ -12,7 +12,9 @@ func init() {
 	collectionScenarios = append(collectionScenarios,
 		faultSpec{"long scripts contend for keys, memory and listings", []faultClass{rowClients}, 12, onScripts(contendingScripts)},
 		faultSpec{"random long scripts and faults", []faultClass{rowRouter, rowKill, rowPartition}, 5, onScripts(randomEventsOnCollections)},
-		faultSpec{"keys expire during a long script", []faultClass{rowClients, rowDelete}, 3, onScripts(expiryDuringScript)})
+		faultSpec{"keys expire during a long script", []faultClass{rowClients, rowDelete}, 3, onScripts(expiryDuringScript)},
+		faultSpec{"script lists a key as expired, then router crash and clock set back", []faultClass{rowClocks, rowDelete}, 1, onCollections(clockSetBackAfterListing)},
+		faultSpec{"script lists a key that a router crash left on one replica", []faultClass{rowRouter}, 1, onCollections(listUnsettledWrite)})
 }
 
 // onScripts is like onCollections, for runs with long scripts. Most random requests are then such scripts.
@@ -64,6 +66,42 @@ func (c *collectionScenario) passTick() {
 	c.advance(step.TickInterval)
 	c.suspendLiveness()
 	c.r.invariants.checkAll()
+}
+
+// clockSetBackAfterListing checks that a key stays expired once a script's listing has omitted it.
+func clockSetBackAfterListing(c *collectionScenario) bool {
+	c.ask(0, "hset", expiringKey, "stays", "e0")
+	c.ask(0, "pexpire", expiringKey, "30")
+	c.advance(3 * step.TickInterval)
+	c.call(0, asProgram, statement(pick(c.rng, "keys", "dbsize")))
+	c.awaitReplies()
+	return c.readAfterClockSetBack()
+}
+
+// listUnsettledWrite checks that a key stays once a script has listed it, although only one server had it.
+func listUnsettledWrite(c *collectionScenario) bool {
+	var holders []int
+	for _, n := range c.w.Holders(c.history.keys[2].partition()) {
+		holders = append(holders, int(n))
+	}
+	if len(holders) < 2 {
+		return false
+	}
+	c.unplug(holders[1:]...)
+	c.w.Router.HoldSync = true
+	c.ask(1, "set", "c2", "e0")
+	c.killRouter()
+	c.r.router.startRouter()
+	c.w.Settle()
+	c.call(0, asProgram, statement(pick(c.rng, "keys", "dbsize")))
+	c.advance(c.r.p.Config.AwayMillis + 500)
+	c.unplug(holders[0])
+	c.bringBack(holders[1:]...)
+	c.ask(0, "type", "c2")
+	c.awaitReplies()
+	c.bringBack(holders[0])
+	c.ask(0, "type", "c2")
+	return true
 }
 
 // expiryDuringScript lets two keys expire between the reads or listings of a script.

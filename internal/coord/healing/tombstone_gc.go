@@ -94,9 +94,6 @@ func (c *Healing) collectPartitions(partitions int) (sent bool) {
 // accept the request. If count is wire.ForgetCounting, only the first replica reports the expired keys that
 // it removed, so that each counts once.
 func (c *Healing) collectPartition(p kv.Partition, copies reqtable.Copies, count uint8) {
-	if c.Work.Database.Retains(c.History.GCHorizon.Expired) {
-		return
-	}
 	for i := range c.AllCopies(p).All() {
 		if c.GC.responded>>c.Peers.ServerOf(p, i).Number&1 == 0 {
 			copies &^= 1 << i
@@ -122,6 +119,7 @@ func (c *Healing) collectPartition(p kv.Partition, copies reqtable.Copies, count
 	}
 	horizon := c.History.GCHorizonOf(p)
 	c.assertHorizon(p, horizon)
+	horizon.Expired = c.Work.Database.LimitExpiry(horizon.Expired)
 	for i := range c.AllCopies(p).All() {
 		if copies.Has(i) {
 			c.Peers.Append(c.Peers.ServerOf(p, i), &wire.Frame{Type: wire.Forget, Code: count, Partition: p, GCHorizon: horizon})

@@ -35,9 +35,13 @@ func (l *DatabaseLock) Covers(db kv.DB) bool {
 
 func (l *DatabaseLock) locks(t *Txn, db kv.DB) bool { return l.owner == t && l.Covers(db) }
 
-// Retains reports whether the owner's run still sees records that have expired by this time.
-func (l *DatabaseLock) Retains(expired int64) bool {
-	return l.owner != nil && l.owner.running() && l.owner.Env.Now < expired
+// LimitExpiry lowers the time up to which expired records are collected, so that the owner's run still finds
+// those that were live at its start.
+func (l *DatabaseLock) LimitExpiry(expired int64) int64 {
+	if l.owner != nil && l.owner.running() {
+		return min(expired, l.owner.Env.Now)
+	}
+	return expired
 }
 
 func (l *DatabaseLock) beginRun(t *Txn) { l.changed = l.changed && l.owner != t }

@@ -45,9 +45,9 @@ type readIndexRound struct {
 	confirmed func()
 }
 
-// silenceMillis is how long servers wait for a silent leader before they disconnect. It equals the maximum
-// election timeout. With less, the commit of a very large transaction would end their sessions.
-const silenceMillis = 2000
+// silenceMillis is how long servers wait for a silent leader before they disconnect. It equals the minimum
+// election timeout.
+const silenceMillis = 1000
 
 // StartLeading implements raftnode.Core.
 func (r *Router) StartLeading(epoch uint64) {

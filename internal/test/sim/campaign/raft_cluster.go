@@ -62,7 +62,7 @@ func (p *Params) adaptToRaft() {
 	p.JournalFaults, p.RotateDurability, p.AlwaysAdopt = false, false, false
 	c := &p.Config
 	c.Durability = wire.DurabilityAlways
-	c.SilenceMillis = min(c.AwayMillis, max(1000, 2*c.HeartbeatMillis)) // shorter than the real one, for more reconnects
+	c.SilenceMillis = min(c.AwayMillis, max(1000, 2*c.HeartbeatMillis)) // as internal/router/failover sets it
 }
 
 // bootRaftGroup starts the members and the servers, and waits for the first leader.

@@ -11,6 +11,10 @@ import (
 // of a long command would run back to back, and keep Router.mu from the goroutines that read sockets.
 const minTickDelay = 500 * time.Microsecond
 
+// idleSlices is the number of slices without another step between them, after which the router counts as idle.
+// A request that waits for a disk causes no step for several of them.
+const idleSlices = 10
+
 // scheduleTickLocked sets the ticker after a step.
 func (r *Router) scheduleTickLocked(e *step.Effects) {
 	if e.TickAt == r.mu.tickAt {
@@ -18,9 +22,11 @@ func (r *Router) scheduleTickLocked(e *step.Effects) {
 	}
 	begun := r.stepsBegun.Load()
 	delay := max(time.Duration(e.TickAt-r.now().Mono), minTickDelay)
-	// A long run needs no pause if no other step has begun since its previous slice. With one processor none
-	// could have, because the sockets are polled only in pauses.
-	if e.Slicing && begun == r.mu.stepsSeen+1 && runtime.GOMAXPROCS(0) > 1 {
+	if r.mu.loneSlices++; !e.Slicing || begun != r.mu.stepsSeen+1 {
+		r.mu.loneSlices = 0
+	}
+	// An idle router needs no pause, unless it has one processor: then sockets are polled only in pauses.
+	if r.mu.loneSlices >= idleSlices && runtime.GOMAXPROCS(0) > 1 {
 		delay = 0
 	}
 	r.mu.tickAt, r.mu.stepsSeen = e.TickAt, begun

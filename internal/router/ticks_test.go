@@ -14,16 +14,20 @@ func TestTickAfterSlice(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
 	synctest.Test(t, func(t *testing.T) {
 		r := New(testConfig(nil))
-		for n, c := range []struct {
-			slicing bool
-			steps   uint64
-			pause   bool
-		}{{true, 1, false}, {true, 2, true}, {true, 1, false}, {false, 1, true}} {
-			r.stepsBegun.Add(c.steps)
+		pauses := func(slicing bool, steps uint64) bool {
+			r.stepsBegun.Add(steps)
 			began := time.Now()
-			r.scheduleTickLocked(&step.Effects{Slicing: c.slicing, TickAt: int64(-1 - n)})
-			if waited := (<-r.ticker.C).Sub(began); waited >= minTickDelay != c.pause {
-				t.Errorf("%+v: the tick came after %v", c, waited)
+			r.scheduleTickLocked(&step.Effects{Slicing: slicing, TickAt: r.mu.tickAt - 1})
+			return (<-r.ticker.C).Sub(began) >= minTickDelay
+		}
+		for _, otherStep := range []bool{true, false} {
+			for n := 1; n < 2*idleSlices; n++ {
+				if got := pauses(true, 1); got != (n < idleSlices) {
+					t.Errorf("pause after slice %d: %v", n, got)
+				}
+			}
+			if otherStep && !pauses(true, 2) || !otherStep && !pauses(false, 1) {
+				t.Error("there is no pause after other work, or after the last slice")
 			}
 		}
 	})

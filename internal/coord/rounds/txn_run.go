@@ -163,7 +163,7 @@ func (c *Txns) runCommand(t *Txn, p *Statement) command.Reply {
 	}
 	reply := p.Do.Do(records, p.Args, &t.Env, onChange)
 	for _, k := range p.Keys {
-		if h := t.Keys[k]; h.Record.Writes > 0 {
+		if h := t.Keys[k]; h.Record.Modified() || h.Record.Live && h.Record.Writes > 0 { // not a DEL of nothing
 			n := int64(max(len(h.Record.Value), len(h.Record.Buf))) + writeBytes/writeCopies
 			t.Env.Cost, h.Record.Copied = t.Env.Cost+int64(h.Record.Copied/bytesPerWork), 0
 			t.memory.run, h.written = t.memory.run+writeCopies*(n-h.written), n

@@ -14,7 +14,7 @@ import (
 var collectionScenarios = []faultSpec{
 	{"random requests and faults", []faultClass{rowRouter, rowKill, rowPartition}, 4, onCollections(randomEventsOnCollections)},
 	{"router crash leaves a checkpoint's new roots on one replica", []faultClass{rowRouter, rowPower}, 3, onCollections(unrecordedSwap)},
-	{"writes and renames during page garbage collection", []faultClass{rowDelete}, 3, onCollections(writesDuringCollection)},
+	{"writes and renames during page garbage collection", []faultClass{rowDelete}, 6, onCollections(writesDuringCollection)},
 	{"long transactions race each other or a flush", []faultClass{rowClients, rowDelete}, 3, onCollections(racingLongTransactions)},
 	{"WATCH between a write and its checkpoint", []faultClass{rowClients}, 1, onCollections(watchBeforeSwap)},
 	{"collection expires, then router crash and clock set back", []faultClass{rowClocks, rowDelete}, 1, onCollections(expiredTree)},
@@ -22,7 +22,7 @@ var collectionScenarios = []faultSpec{
 }
 
 // One step in collectionScenarioOneIn is followed by a scenario.
-const collectionScenarioOneIn = 32
+const collectionScenarioOneIn = 29
 
 // runCollections follows a step with calls on collections, or a scenario.
 func (r *run) runCollections(s *Step) {
@@ -218,7 +218,7 @@ func writesDuringCollection(c *collectionScenario) bool {
 			c.call(client, asCommand, c.generator.drawFill(at))
 		case 3:
 			c.w.Tick()
-		case 4:
+		case 4, 5:
 			if c.relaxedDurability() { // the collector must not act on this write before it is synced
 				c.call(client, asCommand, statement("set", oracle.CollectionKey(at), "string"))
 			}

@@ -111,7 +111,10 @@ func expiryDuringScript(c *collectionScenario) bool {
 	c.ask(0, "pexpire", "c1", "70")
 	work := statement("work", "110")
 	reads := []oracle.Statement{statement("type", "c0"), statement("keys"), statement("dbsize"), statement("type", "c1")}
-	first, second := pick(c.rng, reads[:3]...), pick(c.rng, reads[1:]...)
+	first, second := reads[0], reads[3]
+	if c.rng.IntN(2) == 0 {
+		first, second = pick(c.rng, reads[:3]...), pick(c.rng, reads[1:]...)
+	}
 	sent := c.call(0, asProgram, first, work, work, work, work, work, work, second, first)
 	c.awaitReplies()
 	return sent

@@ -125,7 +125,7 @@ func TestTransactionsBeyondTheBudget(t *testing.T) {
 		"EXEC":              queued[len(queued)-1].Err(),
 		"MSET":              s.client.MSet(s.ctx, keys).Err(),
 		"MGET of many keys": s.client.MGet(s.ctx, keys...).Err(),
-		"MGET of 1 GiB":     s.client.MGet(s.ctx, slices.Repeat([]string{"large"}, 1024)...).Err(),
+		"MGET of 512 MiB":   s.client.MGet(s.ctx, slices.Repeat([]string{"large"}, 512)...).Err(),
 	} {
 		if err == nil || !strings.Contains(err.Error(), "--transaction-budget") {
 			t.Errorf("%s: %v", name, err)

@@ -36,6 +36,8 @@ type leadership struct {
 
 	rounds    uint64                         // number of the last ReadIndex round; owned by the client port, which runs one at a time
 	lastRound atomic.Pointer[readIndexRound] // the latest round
+
+	comparing atomic.Bool // transferIfBetterConnected is querying the core
 }
 
 // readIndexRound is a request for a quorum to confirm that this router is still the leader.

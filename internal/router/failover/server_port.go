@@ -117,6 +117,11 @@ func (l *leadership) transferIfBetterConnected(to int, seeking uint64) {
 	if !l.serving.Load() || l.runCtx.Err() != nil || time.Since(l.servingSince) < settleTime {
 		return
 	}
+	// Queries would pile up behind a long step, and each visits all hints of the transactions in flight.
+	if l.core.PausedWithin(settleTime) || l.comparing.Swap(true) {
+		return
+	}
+	defer l.comparing.Store(false)
 	ctx, cancel := context.WithTimeout(l.runCtx, time.Second)
 	defer cancel()
 	list, err := l.core.Servers(ctx)

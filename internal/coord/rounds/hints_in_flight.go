@@ -15,19 +15,16 @@ import (
 // tick, and visits at most hintsPerMilli on average.
 const fewHints, inFlightCheckMillis, hintsPerMilli = 256, 100, 100
 
-// TickHintsInFlight calls CheckHintsInFlight if a check is due.
-func (c *Rounds) TickHintsInFlight() {
-	if n := c.Hints.Table.Len(); n <= fewHints || c.Time.MonoMillis-c.inFlightCheckedAt >= max(inFlightCheckMillis, int64(min(n, c.Work.Ops.Live)/hintsPerMilli)) {
-		c.CheckHintsInFlight()
-	}
-}
-
-// CheckHintsInFlight updates each server's KeepsUp. It does not search a backlog that has more hints than
-// there are operations.
+// CheckHintsInFlight updates each server's KeepsUp, if a check is due. It does not search a backlog that has
+// more hints than there are operations.
 func (c *Rounds) CheckHintsInFlight() {
+	n := c.Hints.Table.Len()
+	if n > fewHints && c.Time.MonoMillis-c.inFlightCheckedAt < max(inFlightCheckMillis, int64(min(n, c.Work.Ops.Live)/hintsPerMilli)) {
+		return
+	}
 	c.inFlightCheckedAt = c.Time.MonoMillis
 	var inFlight [placement.MaxServers]uint64
-	if n := c.Hints.Table.Len(); n > 0 && n <= c.Work.Ops.Live {
+	if n > 0 && n <= c.Work.Ops.Live {
 		for p := range kv.Partition(kv.Partitions) {
 			for e := range c.Hints.Table.All(p) {
 				for copy := range c.hintsInFlight(e).All() {

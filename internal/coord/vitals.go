@@ -30,6 +30,7 @@ type Vitals struct {
 	Comparing          bool   // a sweep is running, so no other can start
 	Doubts             bool   // the router was paused, and serves no client until a server responds
 	Gated              bool   // SWAPDB or a flush waits for earlier requests, and later ones wait for it
+	HoldsPipelines     bool   // because of a long script, requests that wait for admission stall their clients
 	Pages              pages.Stats
 	Slicing            bool  // a long run waits for its next time slice
 	Collecting         bool  // a pass of the page collector is running
@@ -49,7 +50,8 @@ func (c *Core) Vitals() Vitals {
 		Queued: c.work.Memory.Waiting(), Batched: c.rounds.Txns.Batched, Hot: c.work.Hot.Hits,
 		Suspects: len(c.history.Suspect.List) > 0, Comparing: c.healing.Sweep.Active, Doubts: c.peers.Doubt.On,
 		Pages: c.pages.Stats, Collecting: c.pages.Collecting(), Slicing: c.pages.Slicing(), Gated: c.gate.closed,
-		TxnBytes: c.work.TxnBytes, LongScripts: c.work.Long.CountScripts(), LocksAll: c.work.Database.Covers(step.AllDatabases),
+		HoldsPipelines: len(c.admission.Queue) > 0 && c.work.Long.AnyOpen(),
+		TxnBytes:       c.work.TxnBytes, LongScripts: c.work.Long.CountScripts(), LocksAll: c.work.Database.Covers(step.AllDatabases),
 		LongRuns: c.rounds.Txns.Stats,
 	}
 }

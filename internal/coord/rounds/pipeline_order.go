@@ -58,10 +58,15 @@ func CompareAdmission(a, b *Request) int {
 
 // RecordWait records that r waits for admission.
 func (c *Work) RecordWait(r *Request) {
-	if r.Txn != nil && r.Txn.open || !r.waited && slices.ContainsFunc(c.Long.txns, func(t *Txn) bool { return t.open }) {
+	if r.Txn != nil && r.Txn.open || !r.waited && c.Long.AnyOpen() {
 		c.Stalls.begin(r)
 	}
 	r.waited = !r.stalls
+}
+
+// AnyOpen reports whether a long transaction may access undeclared keys.
+func (l *LongTxns) AnyOpen() bool {
+	return slices.ContainsFunc(l.txns, func(t *Txn) bool { return t.open })
 }
 
 // Overtaken reports whether later requests of r's client may have passed r, which waits for admission.

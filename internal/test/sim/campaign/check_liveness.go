@@ -29,8 +29,8 @@ type livenessChecker struct {
 	unhealthyAt   []int64 // latest fault, by server; the router is last
 	diskFullAt    []int64 // the disk was last full, by server
 	routerDoubtAt int64   // the router last suspected that it was replaced, or detected its own pause
-	gatedAt       int64   // SWAPDB or a flush last waited for earlier requests
-	gatedByRunAt  int64   // it did so during a long run, which has no deadline
+	gatedAt       int64   // SWAPDB, a flush or a pipeline beside a long script last waited for earlier requests
+	gatedByRunAt  int64   // SWAPDB or a flush did so during a long run, which has no deadline
 	blockedAt     int64   // a long script last made all databases wait, by listing several or at the gate
 
 	// Times on the logical clock.
@@ -156,7 +156,7 @@ func (lc *livenessChecker) sampleHealth() {
 	if v.Doubts {
 		lc.routerDoubtAt = now
 	}
-	if v.Gated {
+	if v.Gated || v.HoldsPipelines {
 		lc.gatedAt = now
 	}
 	if v.LocksAll || lc.p.Scripts && v.Gated && v.LongScripts > 0 {

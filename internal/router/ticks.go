@@ -1,7 +1,6 @@
 package router
 
 import (
-	"runtime"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
@@ -15,6 +14,10 @@ const minTickDelay = 500 * time.Microsecond
 // A request that waits for a disk causes no step for several of them.
 const idleSlices = 10
 
+// burstSlices is the number of slices that an idle router runs back to back. It must still pause, because the
+// Go runtime may not poll the sockets meanwhile, and the router would go on looking idle.
+const burstSlices = 8
+
 // scheduleTickLocked sets the ticker after a step.
 func (r *Router) scheduleTickLocked(e *step.Effects) {
 	if e.TickAt == r.mu.tickAt {
@@ -25,8 +28,7 @@ func (r *Router) scheduleTickLocked(e *step.Effects) {
 	if r.mu.loneSlices++; !e.Slicing || begun != r.mu.stepsSeen+1 {
 		r.mu.loneSlices = 0
 	}
-	// An idle router needs no pause, unless it has one processor: then sockets are polled only in pauses.
-	if r.mu.loneSlices >= idleSlices && runtime.GOMAXPROCS(0) > 1 {
+	if r.mu.loneSlices >= idleSlices && r.mu.loneSlices%burstSlices != burstSlices-1 {
 		delay = 0
 	}
 	r.mu.tickAt, r.mu.stepsSeen = e.TickAt, begun

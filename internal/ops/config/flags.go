@@ -55,7 +55,7 @@ type routerFlags struct {
 	ScriptBytes        string `default:"off" help:"Maximum memory of one script, 1MiB … 4GiB, or off, which leaves only --transaction-budget. A script that exceeds it fails with an error and has no effect."`
 	BusyReplyThreshold string `default:"5s" help:"Time after which commands that wait for a running script get the error BUSY, 1ms … 24h, or off. CONFIG SET busy-reply-threshold changes it while the router runs."`
 
-	TransactionBudget string `default:"auto" help:"Memory for all running scripts, transactions and multi-key commands together, 1MiB … 4GiB; auto = 1/2 of the process's memory limit (3/8 below 512MiB), at most 512MiB, or --script-bytes if that is more. One that does not fit fails with an error and has no effect."`
+	TransactionBudget string `default:"auto" help:"Memory for all running scripts, transactions and multi-key commands together, 1MiB … 4GiB; auto = 1/2 of the process's memory limit (3/8 below 512MiB), at most 1GiB, or --script-bytes if that is more. One that does not fit fails with an error and has no effect."`
 
 	LargeBudget string `default:"auto" help:"Memory for in-flight values above 32KiB, 1MiB … 64GiB and at least --max-value; auto = 1/4 of the process's memory limit. Half is for requests: when it is used up, the router stops reading from the clients that send large values. The other half is for replies and repairs, which wait until memory is free."`
 

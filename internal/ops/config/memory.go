@@ -91,7 +91,7 @@ const (
 	MaxTransactionBudget = 4 << 30
 	// maxAutoTransactionBudget caps --transaction-budget=auto. A commit is one step of the core, which must
 	// end before the servers' and the leader's timeouts.
-	maxAutoTransactionBudget = 512 << 20
+	maxAutoTransactionBudget = 1 << 30
 	// Below smallMemory, auto is 3/8 instead of 1/2: the program and its memtables take about 60 MiB.
 	smallMemory = 512 << 20
 )

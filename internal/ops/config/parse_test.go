@@ -37,7 +37,7 @@ func TestRouterDefaults(t *testing.T) {
 	want.Geometry, want.TableBudget = placement.New(3, 1, 16), memoryLimit()/4
 	want.MaxValue = min(memoryLimit()/32, 32<<20)
 	want.Trees.CacheBytes = int(min(memoryLimit()/8, 1<<30))
-	want.TxnBytes = min(memoryLimit()/2, 512<<20)
+	want.TxnBytes = min(memoryLimit()/2, 1<<30)
 	var requests int64
 	requests, want.LargeBytes = Split(memoryLimit() / 4)
 	if !reflect.DeepEqual(r.Core, want) {
@@ -284,7 +284,7 @@ func TestLargeBudgetOfASmallMachine(t *testing.T) {
 func TestAutomaticTransactionBudget(t *testing.T) {
 	before := memoryLimit
 	defer func() { memoryLimit = before }()
-	for memory, want := range map[int64]int64{256 << 20: 96 << 20, 1 << 30: 512 << 20, 768 << 20: 384 << 20, 16 << 30: 512 << 20} {
+	for memory, want := range map[int64]int64{256 << 20: 96 << 20, 1 << 30: 512 << 20, 768 << 20: 384 << 20, 16 << 30: 1 << 30} {
 		memoryLimit = func() int64 { return memory }
 		if r, err := router(t); err != nil || r.Core.TxnBytes != want {
 			t.Errorf("with %d bytes of memory, the budget is %d, want %d; error %v", memory, r.Core.TxnBytes, want, err)

@@ -25,19 +25,22 @@ import (
 // With a port as its argument it is a client. It runs the library's ordinary operations, prints their results
 // and then a line with a single dot. Afterwards it enqueues a job for each input line "queue name", and
 // prints "ok" if the library reported success. With a port and a queue it is a worker, and prints "done name"
-// for each of these jobs. Each application has its own database.
+// for each of these jobs. With a port, the word "backlog" and a number, it handles that many jobs at once,
+// and prints the seconds and the result. Each application has its own database.
 type application struct {
 	name     string
 	run      []string // nil for the Go program in the directory name
 	packages string   // required Debian packages
 	noJobs   bool     // it has no worker, and ends after the dot
+	backlog  string   // the result of TestBacklog, with %d for the number of jobs; empty if it has no such test
 }
 
 var applications = []application{
 	{name: "celery", run: []string{"/usr/bin/python3", "celery_app.py"}, packages: "python3-celery python3-redis"},
 	{name: "sidekiq", run: []string{"/usr/bin/ruby", "sidekiq_app.rb"}, packages: "ruby-sidekiq"},
-	{name: "laravel", run: []string{"php", "laravel_app.php"}, packages: "php-cli php-redis php-illuminate-queue php-illuminate-redis php-illuminate-events"},
-	{name: "rq", run: []string{"/usr/bin/python3", "-B", "rq_app.py"}, packages: "python3-rq"},
+	{name: "laravel", run: []string{"php", "laravel_app.php"}, packages: "php-cli php-redis php-illuminate-queue php-illuminate-redis php-illuminate-events",
+		backlog: "0 delayed, 100 done, %d released"},
+	{name: "rq", run: []string{"/usr/bin/python3", "-B", "rq_app.py"}, packages: "python3-rq", backlog: "%d removed, 0 queued, 0 stored"},
 	{name: "channels", run: []string{"/usr/bin/python3", "channels_app.py"}, packages: "python3-channels-redis"},
 	{name: "limits", run: []string{"/usr/bin/python3", "limits_app.py"}, packages: "python3-limits python3-redis", noJobs: true},
 	{name: "asynq"},

@@ -26,6 +26,10 @@ async def check() -> None:
         except ChannelFull:
             print("full at", n)
     print("order", await layer.receive("small"), await layer.receive("small"))
+    other = RedisChannelLayer(hosts=layer.hosts, prefix="other", capacity=1)
+    for _ in range(2):  # the channels would be full without the flush
+        await asyncio.gather(*(other.send(f"inbox{n}", {"n": n}) for n in range(100)))
+        print("flush", await other.flush())
 
 
 async def enqueue() -> None:

@@ -25,6 +25,7 @@ function result(): string { return Container::getInstance()['redis']->blpop('res
 
 class Jobs {
 	public function add($job, array $numbers): void { $job->delete(); report((string) array_sum($numbers)); }
+	public function digest($job, string $data): void { $job->delete(); report(md5($data)); }
 	public function record($job, string $name): void { echo "done $name\n"; $job->delete(); }
 	public function flaky($job, int $failures): void {
 		if ($job->attempts() <= $failures) throw new LogicException('not yet');
@@ -41,10 +42,35 @@ class Reconnect implements ExceptionHandler {
 	public function renderForConsole($output, Throwable $e) {}
 }
 
+function newWorker(Manager $queues): Worker {
+	return new Worker($queues->getQueueManager(), $queues->getContainer()[Illuminate\Contracts\Events\Dispatcher::class], new Reconnect, fn () => false);
+}
+
+// The worker's first pop releases all due jobs in one script.
+function workOnBacklog(int $jobs): void {
+	$queue = ($queues = connect())->getConnection();
+	$db = $queue->getConnection();
+	foreach (array_chunk(range(1, $jobs), 1000) as $numbers) {
+		$db->pipeline(fn () => array_map(fn (int $n) => $queue->later($n - $jobs - 1, 'Jobs@add', [$n], 'backlog'), $numbers));
+	}
+	[$worker, $start, $done] = [newWorker($queues), microtime(true), 0];
+	do {
+		$worker->runNextJob('default', 'backlog', new WorkerOptions(sleep: 0));
+		$seconds ??= microtime(true) - $start;
+	} while ($db->lpop('results') == $done + 1 && ++$done < 100);
+	echo $seconds, "\n", $db->zcard('queues:backlog:delayed'), " delayed, $done done, ", $done + $db->llen('queues:backlog'), " released\n";
+	echo $db->client()->getLastError();
+	$queue->clear('backlog');
+}
+
+if (isset($argv[3])) {
+	workOnBacklog((int) $argv[3]);
+	exit;
+}
+
 while (isset($argv[2])) {
 	try {
-		$queues = connect();
-		$worker = new Worker($queues->getQueueManager(), $queues->getContainer()[Illuminate\Contracts\Events\Dispatcher::class], new Reconnect, fn () => false);
+		$worker = newWorker(connect());
 		while (true) $worker->runNextJob('default', $argv[2], new WorkerOptions(sleep: 0, maxTries: 3));
 	} catch (Exception) {
 		usleep(100_000);
@@ -60,6 +86,8 @@ foreach ([2, 3] as $failures) {
 	$queue->push('Jobs@flaky', $failures);
 	echo 'retry ', result(), "\n";
 }
+$queue->push('Jobs@digest', str_repeat('large', 1_000_000));
+echo '5 MB ', result(), "\n";
 $queue->bulk(array_fill(0, 100, 'Jobs@add'), [1], 'idle');
 $queue->later(3600, 'Jobs@add', [1], 'idle');
 $reserved = $queue->pop('idle');

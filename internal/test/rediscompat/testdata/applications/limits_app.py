@@ -1,5 +1,4 @@
 # The rate limiters of the package limits. The moving window is a list.
-# Storage.reset is left out: its script calls KEYS, which the store does not allow.
 import sys
 
 from limits import RateLimitItem, parse, storage, strategies
@@ -13,6 +12,5 @@ for strategy in strategies.MovingWindowRateLimiter, strategies.FixedWindowRateLi
     print([limiter.hit(many, "ada", cost=300) for _ in range(4)], limiter.get_window_stats(many, "ada")[1])
     limiter.clear(few, "ada")
     print(limiter.hit(few, "ada"), limiter.get_window_stats(few, "ada")[1])
-    limiter.clear(few, "ada")
-    limiter.clear(many, "ada")
+    print("reset", store.reset(), limiter.get_window_stats(many, "ada")[1])
 print(".", flush=True)

@@ -62,7 +62,19 @@ def enqueue() -> None:
             print(repr(e), flush=True)
 
 
-if __name__ == "__main__" and len(sys.argv) > 2:
+def empty_backlog(jobs: int) -> None:
+    queue = Queue("backlog", connection=db)
+    for first in range(0, jobs, 500):
+        queue.enqueue_many([Queue.prepare_data("rq_app.add", (n, 1)) for n in range(first, min(jobs, first + 500))])
+    start: float = time.monotonic()
+    removed: int = queue.empty()
+    print(time.monotonic() - start)
+    print(removed, "removed,", len(queue), "queued,", len(db.keys("rq:job:*")), "stored")
+
+
+if __name__ == "__main__" and len(sys.argv) > 3:
+    empty_backlog(int(sys.argv[3]))
+elif __name__ == "__main__" and len(sys.argv) > 2:
     while True:  # as a supervisor would, because a worker ends after some errors
         try:
             SimpleWorker([sys.argv[2]], connection=db).work(logging_level="ERROR")

@@ -44,6 +44,10 @@ func (c *Txns) reportChanges(t *Txn) {
 // keys are involved, hints for all replicas first go to the journal in one atomic batch, so a crash leaves
 // all records or none.
 func (c *Txns) commit(t *Txn, lead *Op, reply command.Reply) {
+	if refusal := c.checkWriteCount(t); refusal != "" {
+		c.abort(t, fault.OK, refusal)
+		return
+	}
 	r := lead.Served.First
 	r.Reply, r.Notifications, lead.pages = reply, t.Notifications, pageWaits{}
 	k := c.reserveCapacity(t)

@@ -163,6 +163,24 @@ func (c *Txns) reportOverBudget() string {
 	return fmt.Sprintf("ERR the command, script or transaction needs more than %d bytes of memory (--transaction-budget); nothing was done", c.Config.TxnBytes)
 }
 
+// budgetPerWrite is how much of the budget a transaction above Config.TxnWrites needs for each changed key.
+const budgetPerWrite = 4 << 10
+
+// checkWriteCount returns the error for a transaction that changes too many keys, or "".
+func (c *Txns) checkWriteCount(t *Txn) string {
+	limit, writes := max(c.Config.TxnWrites, int(c.Config.TxnBytes/budgetPerWrite)), 0
+	for i := 0; len(t.Keys) > limit && i < len(t.Keys); i++ {
+		if h := t.Keys[i]; c.needsWrite(c.holder(h), &h.Record) {
+			writes++
+		}
+	}
+	if writes <= limit {
+		return ""
+	}
+	c.Event(step.Event{Kind: step.EventTxnRefused})
+	return fmt.Sprintf("ERR the command, script or transaction changes more than %d keys (--transaction-budget); nothing was done", limit)
+}
+
 // reserve adds to the memory of t's run, or subtracts from it. It may suspend or abort the run.
 func (c *Txns) reserve(t *Txn, bytes int64) {
 	if t.memory.run += bytes; bytes > 0 {

@@ -339,3 +339,14 @@ func TestLargeTransactionSurvivesItsOwnPause(t *testing.T) {
 	s.wantAnswers("1", tag)
 	s.requireIdle()
 }
+
+func TestWritesOfATransactionAreLimited(t *testing.T) {
+	const write = "eval : for i = 1, %d do redis.call('incr', 'k' .. i) end return redis.call('del', 'absent')"
+	s := newHarness(t, func(c *step.Config) { c.TxnBytes, c.TxnWrites = 1<<20, 300 })
+	s.want("0", fmt.Sprintf(write, 300))
+	refused := s.start(fmt.Sprintf(write, 301))
+	s.finishSlices()
+	s.wantAnswers("more than 300 keys (--transaction-budget)", refused)
+	s.want("[1 nil]", "mget k1 k301")
+	s.requireIdle()
+}

@@ -10,8 +10,8 @@ import (
 // of a long command would run back to back, and keep Router.mu from the goroutines that read sockets.
 const minTickDelay = 500 * time.Microsecond
 
-// idleSlices is the number of slices without another step between them, after which the router counts as idle.
-// A request that waits for a disk causes no step for several of them.
+// idleSlices is the number of slices without another step between them, after which the router counts as
+// idle. A request that waits for a disk causes no step for several of them.
 const idleSlices = 10
 
 // burstSlices is the number of slices that an idle router runs back to back. It must still pause, because the

@@ -175,8 +175,8 @@ func (c *Txns) suspend(t *Txn, lead *Op) {
 	c.Work.Stalls.addSuspended(lead)
 }
 
-// ResumeSuspended restarts the suspended transactions that need not wait for admission, memory or the database
-// lock, and reports whether there were any.
+// ResumeSuspended restarts the suspended transactions that need not wait for admission, memory or the
+// database lock, and reports whether there were any.
 func (c *Txns) ResumeSuspended() (some bool) {
 	for _, lead := range c.Work.Stalls.takeSuspended() {
 		r, passes, k := lead.Served.First, false, fault.OK

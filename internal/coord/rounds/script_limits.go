@@ -10,9 +10,9 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
-// A script that has run for Effects.BusyMillis is busy: the requests that wait for it are refused, as in Redis.
-// It ends early only if a client kills it, or after Config.ScriptMillis. Neither leaves an effect, because a
-// run writes no record.
+// A script that has run for Effects.BusyMillis is busy: the requests that wait for it are refused, as in
+// Redis. It ends early only if a client kills it, or after Config.ScriptMillis. Neither leaves an effect,
+// because a run writes no record.
 
 // killTexts are the errors of killed scripts. They begin as in Redis.
 var killTexts = [...]string{

@@ -91,8 +91,9 @@ func (t *Timekeeper) ToWall(at int64) int64 {
 	return e.ToWall(at)
 }
 
-// NextMicros returns the wall-clock time in Unix microseconds. Many scripts run in one step, and rate limiters
-// use their times as unique names, so each result exceeds the last unless the wall clock was set back.
+// NextMicros returns the wall-clock time in Unix microseconds. Many scripts run in one step, and rate
+// limiters use their times as unique names, so each result exceeds the last unless the wall clock was set
+// back.
 func (t *Timekeeper) NextMicros() int64 {
 	t.lastMicros = max(t.lastMicros+1, t.Expiry*1000+t.expiryRemainder/1000)
 	return t.lastMicros + t.offset()*1000

@@ -70,7 +70,8 @@ func appendExample(words []string, args []spec.Arg, key string) []string {
 	return words
 }
 
-// variants returns an example of a command, the same with a bad option, and with each argument invalid or long.
+// variants returns an example of a command, the same with a bad option, and with each argument invalid or
+// long.
 func variants(row *spec.Row) [][]string {
 	name := strings.Split(row.Name, "|")
 	example := slices.Clip(appendExample(name, row.Args, row.Group))

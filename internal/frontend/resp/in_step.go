@@ -13,8 +13,8 @@ import (
 // stepHost runs commands without keys inside the atomic step of a script or transaction, and serves their
 // requests from the step's command.Store. It implements script.Host.
 //
-// It runs under the core's lock, on any goroutine. So the handler of a command that scripts may call uses only
-// its call, and methods of the Host that never wait for the core.
+// It runs under the core's lock, on any goroutine. So the handler of a command that scripts may call uses
+// only its call, and methods of the Host that never wait for the core.
 type stepHost struct {
 	handlers    *handlers
 	limits      *Limits

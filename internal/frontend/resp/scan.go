@@ -41,8 +41,8 @@ type scan struct {
 // because Lua prints numbers with 14 digits.
 //
 // Releases up to 0.3.0 return the highest longCursorBits without a mark, which a client may present after an
-// upgrade. Any number can be such a cursor, but only one in two million is short enough and ends like the mark.
-// Those releases read a marked cursor as an earlier position, so they repeat keys and skip none.
+// upgrade. Any number can be such a cursor, but only one in two million is short enough and ends like the
+// mark. Those releases read a marked cursor as an earlier position, so they repeat keys and skip none.
 const (
 	cursorBits     = 32
 	cursorMarkBits = 14

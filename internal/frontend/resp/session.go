@@ -133,8 +133,8 @@ func (s *Session) HeldBytes() int {
 	return s.input.heldBytes() + s.replies.requestBytes + s.replies.queuedBytes + s.TransactionBytes()
 }
 
-// TransactionBytes returns the part of HeldBytes that an open transaction uses. It is 0 for a small one, which
-// a client may keep open for as long as it likes.
+// TransactionBytes returns the part of HeldBytes that an open transaction uses. It is 0 for a small one,
+// which a client may keep open for as long as it likes.
 func (s *Session) TransactionBytes() int {
 	return max(0, s.dispatcher.handlers.transaction.tx.memory-smallTransaction)
 }

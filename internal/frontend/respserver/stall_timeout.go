@@ -26,7 +26,8 @@ type stall struct {
 	reason   string
 	requests int64 // bytes; 0 up to exemptBytes
 	replies  int   // bytes; 0 up to exemptBytes
-	// inTransaction means that the client only holds a large open transaction, which matters only under pressure.
+	// inTransaction means that the client only holds a large open transaction, which matters only under
+	// pressure.
 	inTransaction bool
 }
 

@@ -125,7 +125,8 @@ func (j *Journal) Load(row func(key, value []byte) error) error {
 func (j *Journal) Start(report func(*Report)) { j.StartReplicated(nil, report) }
 
 // Enqueue queues a step's journal operations, followed by its reads. It copies the data that it needs, or
-// takes the buffers of a large step out of e. It never waits for the disk. The core limits how much is queued.
+// takes the buffers of a large step out of e. It never waits for the disk. The core limits how much is
+// queued.
 func (j *Journal) Enqueue(e *step.Effects) {
 	if len(e.Journal) == 0 && len(e.JournalReads) == 0 && e.JournalSeq == 0 {
 		return

@@ -34,8 +34,8 @@ func (s *scenario) awaitReply(want string, words ...any) {
 	})
 }
 
-// expectScriptReplies waits for all replies of startScripts, each of which must contain want. Meanwhile another
-// client must be served.
+// expectScriptReplies waits for all replies of startScripts, each of which must contain want. Meanwhile
+// another client must be served.
 func (s *scenario) expectScriptReplies(replies <-chan string, want string) {
 	s.Helper()
 	for range cap(replies) {

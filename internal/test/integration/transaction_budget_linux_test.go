@@ -12,9 +12,9 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// startSizedStore starts a store whose routers have the budgets and the Go memory limit that they would derive
-// from a container of 256 or 1024 MiB. The test fails if a router's resident memory ever exceeds that size.
-// With three routers, the scenario's client connects to a follower.
+// startSizedStore starts a store whose routers have the budgets and the Go memory limit that they would
+// derive from a container of 256 or 1024 MiB. The test fails if a router's resident memory ever exceeds that
+// size. With three routers, the scenario's client connects to a follower.
 func startSizedStore(t *testing.T, routers, mib int, settings ...string) *scenario {
 	t.Helper()
 	for name, divisor := range map[string]int{

@@ -1,6 +1,6 @@
 package lua
 
-// Meter is told what a run uses. Its methods may panic to end the run.
+// Meter accounts for what a run uses. Its methods may panic to end the run.
 type Meter interface {
 	// Work counts operations, each of which takes at most about 100 ns.
 	Work(operations int)
@@ -11,7 +11,7 @@ type Meter interface {
 // Limits bounds the resources of one run. Zero means no limit.
 //
 // Operators choose limits to fit their scripts, so a script's cost must not rise with the bookkeeping of the
-// interpreter. The Meter is told the full cost, but Steps omits VM.Work, and Bytes applies only once the
+// interpreter. The Meter gets the full cost, but Steps omits VM.Work, and Bytes applies only once the
 // discounted total of all allocations has passed it too.
 type Limits struct {
 	Steps int64 // operations

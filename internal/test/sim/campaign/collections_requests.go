@@ -73,8 +73,8 @@ func (cw *collectionWorkload) buildInput(c *collectionCall) step.Input {
 	return in
 }
 
-// realArguments translates statements on streams and large strings, and adds the destination to MOVE, which in
-// the model is always the other database.
+// realArguments translates statements on streams and large strings, and adds the destination to MOVE, which
+// in the model is always the other database.
 func realArguments(s *oracle.Statement, first kv.DB) []string {
 	if argv := streamArguments(s); argv != nil {
 		return argv

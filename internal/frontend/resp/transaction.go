@@ -43,7 +43,6 @@ type transaction struct {
 	writes   bool // some command may write; see queuedCommand.writes
 	db       kv.DB
 	commands []queuedCommand
-	bytes    int             // of the commands' arguments
 	memory   int             // estimated bytes that the commands occupy
 	migrated map[string]bool // the keys of the queued MIGRATEs
 	// watching is set from the first WATCH, before MULTI, until UNWATCH or the end of the transaction.

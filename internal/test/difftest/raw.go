@@ -148,13 +148,3 @@ func names(t *testing.T, p *peer) (list []string) {
 	slices.Sort(list)
 	return list
 }
-
-// field returns the value of a map field, or an empty reply.
-func (r reply) field(name string) reply {
-	for i := 0; i+1 < len(r.list); i += 2 {
-		if r.list[i].text == name {
-			return r.list[i+1]
-		}
-	}
-	return reply{}
-}

@@ -102,7 +102,7 @@ func TestSortIsAtomic(t *testing.T) {
 
 // A SORT whose patterns name too many keys, or too many bytes, is refused and stores nothing.
 func TestSortLimits(t *testing.T) {
-	c := embedtest.New(t, embed.RouterConfig{Durability: embed.DurabilityNone})
+	c := embedtest.New(t, embed.RouterConfig{Durability: embed.DurabilityNone, TransactionBudget: 32 << 20})
 	db, ctx := rawClient(t, c), longContext(t)
 	ids := make([]any, 1<<16)
 	for i := range ids {
@@ -112,12 +112,12 @@ func TestSortLimits(t *testing.T) {
 	for i := range 17 {
 		check(t, db.SetRange(ctx, fmt.Sprint("large:", i), 4<<20-1, "x").Err())
 	}
-	for want, options := range map[string]*redis.Sort{
-		"ERR too many keys":            {By: "w:*", Count: 1},
-		"ERR the values exceed 64 MiB": {By: "nosort", Count: 17, Get: []string{"large:*"}},
+	for name, options := range map[string]*redis.Sort{
+		"many keys":    {By: "w:*", Count: 1},
+		"large values": {By: "nosort", Count: 17, Get: []string{"large:*"}},
 	} {
-		if err := db.SortStore(ctx, "ids", "result", options).Err(); err == nil || !strings.HasPrefix(err.Error(), want) {
-			t.Errorf("got %v, want %s", err, want)
+		if err := db.SortStore(ctx, "ids", "result", options).Err(); err == nil || !strings.Contains(err.Error(), "--transaction-budget") {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 	if got := sendPipeline(t, c.Addr(), "EXISTS result;SORT ids DESC LIMIT 0 1 GET # GET w:*"); got != ":0 *2 $5 65535 $-1" {

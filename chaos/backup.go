@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/ops/transfer"
+	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/test/check"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )

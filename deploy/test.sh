@@ -55,7 +55,7 @@ large+='|LargeSnapshotUnderWrites|CollectionsInEveryFormat|CollectionsFromOtherS
 large+='|BackupOfBusyQueues|BackupFollowsPinnedCollections|CollectorKeepsAMovedCollection|FieldExpiry|ExactStreams'
 large+='|AppendOnlyFiles|ToAnotherStore|LibrariesThatCannotBeMoved|PayloadsInBothDirections)$'
 large_packages=(./embed/stories ./internal/router/journal ./internal/router/raftnode ./internal/server ./internal/frontend/respserver
-	./internal/ops/transfer)
+	./internal/datatools/transfer)
 
 # Tests in ./embed that need Prometheus. They run in the compat tier.
 prometheus='^Test(Alerts|Prometheus)'
@@ -70,13 +70,13 @@ tier_unit() {
 tier_integration() {
 	section "large data, the manual's commands, deployment scripts, portable sockets"
 	gotest "${parallel[@]}" -parallel 4 -run "$large" "${large_packages[@]}"
-	gotest "${parallel[@]}" -parallel 4 ./internal/test/doctest ./internal/test/bench ./internal/ops/config ./internal/ops/migrate
+	gotest "${parallel[@]}" -parallel 4 ./internal/test/doctest ./internal/test/bench ./internal/ops/config ./internal/datatools/migrate
 	gotest -tags portable ./internal/transport/netpoll
 
 	section "race detector"
 	racetest "${parallel[@]}" -skip "$large|$prometheus" $(grep -vE "$sequential|/migrate$" <<<"$packages")
 	# Each test of migrate scans whole stores, so only those with the most concurrency run again here.
-	racetest -run '^Test(CommandsAreAppliedExactlyOnce|LostLinkResumes|LiveCluster|StopDuringTheFirstScan)$' ./internal/ops/migrate
+	racetest -run '^Test(CommandsAreAppliedExactlyOnce|LostLinkResumes|LiveCluster|StopDuringTheFirstScan)$' ./internal/datatools/migrate
 
 	start_sim
 	section "mixed faults on real processes, a short run"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/ops/transfer"
+	"github.com/distributedstorage/ds/internal/datatools/transfer"
 )
 
 // stamp returns the placeholder in the name of the backup file, and the layout of the time that replaces it.

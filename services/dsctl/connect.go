@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/client"
-	"github.com/distributedstorage/ds/internal/ops/transfer"
+	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/transport/endpoint"
 )
 

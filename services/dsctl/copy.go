@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/ops/migrate"
+	"github.com/distributedstorage/ds/internal/datatools/migrate"
 	"github.com/distributedstorage/ds/internal/sys/secret"
 )
 

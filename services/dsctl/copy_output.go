@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/datatools/migrate"
 	"github.com/distributedstorage/ds/internal/ops/health"
-	"github.com/distributedstorage/ds/internal/ops/migrate"
 )
 
 // copyLogInterval is how often the progress is logged where no terminal shows it.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/distributedstorage/ds/internal/ops/migrate"
+	"github.com/distributedstorage/ds/internal/datatools/migrate"
 	"github.com/distributedstorage/ds/internal/test/difftest"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/client"
-	"github.com/distributedstorage/ds/internal/ops/transfer"
+	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/transport/endpoint"
 )
 

@@ -8,9 +8,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/ops/dump"
+	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/ops/health"
-	"github.com/distributedstorage/ds/internal/ops/transfer"
 )
 
 // stream is the file name that stands for standard input or output.

@@ -26,7 +26,7 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
-	"github.com/distributedstorage/ds/internal/ops/transfer"
+	"github.com/distributedstorage/ds/internal/datatools/transfer"
 )
 
 var screenshot = flag.String("screenshot", "", "write the README's picture of the status page to this file")

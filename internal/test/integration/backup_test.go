@@ -8,7 +8,7 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
-	"github.com/distributedstorage/ds/internal/ops/transfer"
+	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/test/difftest"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/ops/transfer"
+	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 

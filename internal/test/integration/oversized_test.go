@@ -9,9 +9,9 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
-	"github.com/distributedstorage/ds/internal/ops/dump"
-	"github.com/distributedstorage/ds/internal/ops/migrate"
-	"github.com/distributedstorage/ds/internal/ops/transfer"
+	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/migrate"
+	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/test/sampledata"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )

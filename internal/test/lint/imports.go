@@ -10,6 +10,8 @@ import (
 // The test rigs come first, so product code cannot import them.
 var layers = [][]string{
 	{"internal/test", "chaos", "e2e"},
+	{"services/dsctl"},
+	{"internal/datatools"}, // above the other services, so that no router or server contains it
 	{"embed", "client", "services", "deploy"},
 	{"internal/router"},
 	{"internal/server"},

@@ -1,0 +1,191 @@
+package migrate_test
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/datatools/migrate"
+	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
+)
+
+var seeds = flag.Int("seeds", 3, "the number of histories in TestAgainstModel")
+
+// TestAgainstModel copies a redis-server under random writes, expiries, restarts, swaps, latency and broken
+// connections, while other clients write to the store. The model: a key that a client has written in the
+// store ends as that client left it, and every other key ends as it is in the source. Every third
+// history follows the replication stream.
+//
+//	go test ./internal/datatools/migrate -run AgainstModel -seeds 50
+func TestAgainstModel(t *testing.T) {
+	t.Parallel()
+	for seed := range *seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			runHistory(t, seed)
+		})
+	}
+}
+
+const modelDatabases = 3
+
+type history struct {
+	rng                   *rand.Rand
+	source                *redisServer
+	store                 *server
+	storeProcesses        *embedtest.Cluster
+	sourceLink, storeLink *faultproxy.Proxy
+	databases             int               // in use so far
+	written               map[string]string // by the store's clients, as server.contents has it; "": deleted
+	serial                int
+	hourLater             int64 // Unix seconds
+}
+
+func runHistory(t *testing.T, seed int) {
+	h := &history{
+		rng: rand.New(rand.NewPCG(uint64(seed), 0)), source: startRedis(t, "--hz", "100"),
+		storeProcesses: embedtest.New(t, embed.RouterConfig{Killable: true, Databases: storeDatabases}),
+		written:        map[string]string{}, hourLater: time.Now().Unix() + 3600,
+	}
+	h.store = newServer(t, h.storeProcesses.Router().ClientsAddr())
+	h.sourceLink, h.storeLink = startProxy(t, h.source.addr), startProxy(t, h.store.addr)
+	h.addDatabase()
+	h.addDatabase()
+	scan := seed%3 != 2
+	if seed%4 == 3 && scan { // the source is polled
+		h.source.args = append(h.source.args, "--rename-command", "CLIENT", "")
+		h.restartSource()
+	}
+	m := newMigration(t, h.sourceLink.Addr(), h.storeLink.Addr(), func(c *migrate.Config) { c.Replace, c.Scan = seed%2 == 1, scan }).start()
+	faults := []func(){
+		h.restartSource, h.restartRouter, h.sourceLink.Cut, h.storeLink.Cut, h.addDatabase,
+		func() { h.source.do(0, "SWAPDB 0 1") },
+		func() {
+			h.sourceLink.Both(faultproxy.Rules{Latency: time.Duration(h.rng.IntN(10)) * time.Millisecond})
+		},
+		// The store executes writes whose replies are lost.
+		func() { h.storeLink.Down(faultproxy.Rules{ResetAfter: 600 + h.rng.IntN(4000)}) },
+	}
+	for step, fault := range h.rng.Perm(2 * len(faults)) {
+		for range 4 {
+			for range 60 {
+				h.writeSource()
+			}
+			for i := 0; step > 3 && i < 3; i++ {
+				h.writeStore()
+			}
+		}
+		faults[fault%len(faults)]()
+		for range 240 {
+			h.writeSource()
+		}
+		if step == 3 || h.rng.IntN(2) == 0 {
+			h.storeLink.Heal()
+			m.awaitSync()
+		}
+	}
+	h.storeLink.Heal()
+	if m.stop(); m.awaitEnd() != nil {
+		t.Fatal(m.err)
+	}
+	want := h.source.contents(modelDatabases)
+	maps.Copy(want, h.written)
+	assertSame(t, want, h.store.contents(modelDatabases))
+	problems, deleted := []string{"changed on both sides"}, int64(0)
+	if m.result.Vanished > 0 { // after the router's restart, a client's deletion looks like a loss
+		problems = append(problems, "unless clients have deleted them")
+	}
+	assertTexts(t, m.result.Problems, problems...)
+	for _, value := range h.written {
+		if value == "" {
+			deleted++
+		}
+	}
+	if m.result.Vanished > deleted {
+		t.Errorf("%d keys have vanished, but clients have deleted only %d", m.result.Vanished, deleted)
+	}
+	if n := m.result.Conflicts.Keys; n > int64(len(h.written)) {
+		t.Errorf("%d conflicts, but clients have written only %d keys", n, len(h.written))
+	}
+}
+
+// addDatabase begins to use a database. Its keys "s…" never change, and "d…" are never deleted in the
+// source.
+func (h *history) addDatabase() {
+	if h.databases < modelDatabases {
+		h.source.fill(h.databases, "s", 700)
+		h.source.fill(h.databases, "d", 20)
+		h.source.do(0, "SAVE")
+		h.databases++
+	}
+}
+
+// restartSource loses the latest writes, as a crash does.
+func (h *history) restartSource() {
+	h.source.do(0, "SAVE")
+	for range 50 {
+		h.writeSource()
+	}
+	h.source.kill()
+	h.source.start()
+}
+
+func (h *history) restartRouter() {
+	h.storeProcesses.KillRouter()
+	h.storeProcesses.StartRouter()
+	h.store.disconnect()
+	h.store.addr = h.storeProcesses.Router().ClientsAddr()
+	h.storeLink.Upstream(h.store.addr)
+	h.storeProcesses.AwaitInSync()
+}
+
+func (h *history) writeSource() {
+	h.serial++
+	db, key, other := h.rng.IntN(h.databases), h.rng.IntN(200), h.rng.IntN(200)
+	switch h.rng.IntN(10) {
+	case 0:
+		h.source.do(db, "DEL k%d", key)
+	case 1:
+		h.source.do(db, "APPEND k%d x", key)
+	case 2:
+		h.source.do(db, "MSET k%d %d k%d %d", key, h.serial, other, h.serial)
+		h.source.do(db, "RENAME k%d k%d", key, h.rng.IntN(200))
+	case 3:
+		h.source.do(db, "MOVE k%d %d", key, (db+1)%h.databases)
+	case 4:
+		h.source.do(db, "SET k%d %d PX %d", key, h.serial, 1+h.rng.IntN(300))
+	case 5:
+		h.source.do(db, "EXPIREAT k%d %d", key, h.hourLater+h.rng.Int64N(100))
+	case 6:
+		h.source.do(db, "PERSIST k%d", key)
+	case 7:
+		h.source.do(db, "SET d%d %d", key%20, h.serial)
+	default:
+		h.source.do(db, "SET k%d %d", key, h.serial)
+	}
+}
+
+// writeStore is a client that has switched.
+func (h *history) writeStore() {
+	h.serial++
+	db, key := h.rng.IntN(2), fmt.Sprint("k", h.rng.IntN(200))
+	switch h.rng.IntN(3) {
+	case 0:
+		h.store.do(db, "SET %s client-%d", key, h.serial)
+		h.written[fmt.Sprint(db, " ", key)] = fmt.Sprint("client-", h.serial, " 0")
+	case 1:
+		at := h.hourLater + 3600
+		if value := h.store.do(db, "GETEX %s EXAT %d", key, at); value != "nil" {
+			h.written[fmt.Sprint(db, " ", key)] = fmt.Sprint(value, " ", at)
+		}
+	case 2:
+		key = fmt.Sprint("d", h.rng.IntN(20))
+		h.store.do(db, "DEL %s", key)
+		h.written[fmt.Sprint(db, " ", key)] = ""
+	}
+}

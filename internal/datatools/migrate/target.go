@@ -1,0 +1,355 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/staging"
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// target is a connection to the store that reconnects by itself. It is not safe for concurrent use.
+type target struct {
+	m    *Migration
+	ctx  context.Context
+	conn *conn // nil while disconnected
+}
+
+func (t *target) close() {
+	if t.conn != nil {
+		t.conn.close()
+		t.conn = nil
+	}
+}
+
+// retry calls f with a connection until it succeeds, fails for good, or the migration gives up.
+func (t *target) retry(f func(retried bool) error) (err error) {
+	var o outage
+	for retried := false; ; {
+		if t.conn == nil {
+			t.conn, err = t.m.dial(t.ctx, t.m.cfg.Store, storeSide)
+		}
+		if t.conn != nil {
+			if err = f(retried); err == nil {
+				return nil
+			}
+			retried = true
+			t.close()
+		}
+		if err = t.m.backOff(t.ctx, &o, err); err != nil {
+			return err
+		}
+	}
+}
+
+// doInDB runs the commands that add appends in a database. Any error reply but WRONGTYPE is an error.
+func (t *target) doInDB(db int, add func(*pipeline)) ([]reply, error) {
+	p := new(pipeline).add("SELECT", strconv.Itoa(db))
+	if add(p); p.commands == 1 {
+		return nil, nil
+	}
+	replies, err := t.conn.do(p)
+	if err != nil {
+		return nil, err
+	}
+	all := slices.Concat(replies, replies[len(replies)-1].items) // the last one may be that of EXEC
+	if i := slices.IndexFunc(all, func(r reply) bool { return r.isError() && !r.hasCode("WRONGTYPE") }); i >= 0 {
+		return nil, t.explainRefusal(all[i])
+	}
+	return replies[1:], nil
+}
+
+// explainRefusal returns the error for an error reply.
+func (t *target) explainRefusal(r reply) error {
+	err := t.conn.refusalError("a command", r)
+	if r.hasCode("OOM") {
+		return fmt.Errorf("%s is full: %s", t.conn.name, r.text)
+	} else if r.isTransient() {
+		return transientError{err}
+	}
+	return err
+}
+
+// scan calls visit with each page of the store's keys.
+func (t *target) scan(visit func(db int, keys []string) error) error {
+	for db := range t.m.store.databases {
+		for cursor := ""; cursor != "0"; {
+			var keys []string
+			err := t.retry(func(bool) error {
+				replies, err := t.doInDB(db, func(p *pipeline) { addScan(p, cursor) })
+				if err == nil {
+					cursor, keys, err = t.conn.parseScan(replies[0])
+				}
+				return err
+			})
+			if err == nil && len(keys) > 0 {
+				err = visit(db, keys)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// fingerprints is readStates without the fields that expire.
+func (t *target) fingerprints(db int, keys []string, watch bool) ([]fingerprint, error) {
+	records, err := t.readStates(db, keys, watch)
+	found := make([]fingerprint, len(records))
+	for i := range records {
+		found[i] = records[i].state
+	}
+	return found, err
+}
+
+// readStates reads the states of keys. With watch, the next transaction fails if one of them changes.
+func (t *target) readStates(db int, keys []string, watch bool) ([]record, error) {
+	replies, err := t.doInDB(db, func(p *pipeline) {
+		if watch {
+			p.add("UNWATCH").addForKeys("WATCH", keys)
+		}
+		for _, key := range keys {
+			addFingerprint(p, key)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	replies = replies[len(replies)-2*len(keys):]
+	found := make([]record, len(keys))
+	var collections []int // indexes
+	for i := range found {
+		if found[i].state = parseFingerprint(replies[2*i], replies[2*i+1]); found[i].state.present && replies[2*i].isError() {
+			collections = append(collections, i)
+		}
+	}
+	return found, t.digestCollections(db, keys, collections, found)
+}
+
+// digestCollections completes the fingerprints at some indexes, by reading the members of their keys.
+func (t *target) digestCollections(db int, keys []string, indexes []int, found []record) error {
+	records, pointers := make([]record, len(indexes)), make([]*record, len(indexes))
+	for i, index := range indexes {
+		records[i], pointers[i] = record{db: db, key: keys[index], state: found[index].state}, &records[i]
+	}
+	n := &node{conn: t.conn, databases: t.m.store.databases, fieldExpiry: t.m.store.fieldExpiry}
+	anything := &storeFacts{databases: math.MaxInt, maxKey: math.MaxInt, maxValue: math.MaxInt64}
+	if err := n.readTypes(db, pointers, anything); err != nil {
+		return err
+	}
+	err := n.summarizeMembers(db, records, anything)
+	for i, index := range indexes {
+		records[i].state.present, records[i].state.expiry = true, found[index].state.expiry
+		found[index] = records[i]
+	}
+	return err
+}
+
+// lockedLedger is the ledger that the replicators share. Each key belongs to one of them.
+type lockedLedger struct {
+	sync.Mutex
+	*ledger
+}
+
+// apply brings the store up to date with records of one database, as far as the ledger permits.
+func (t *target) apply(l *lockedLedger, records []record, tolerance int64) error {
+	var creates, updates []*record
+	now := t.m.store.now()
+	l.Lock()
+	for i := range records {
+		switch l.observe(&records[i], now, tolerance) {
+		case create:
+			creates = append(creates, &records[i])
+		case update:
+			updates = append(updates, &records[i])
+		}
+	}
+	l.Unlock()
+	if len(creates)+len(updates) == 0 {
+		return nil
+	}
+	return t.retry(func(retried bool) (err error) {
+		if retried { // the outcome of the creates is unknown
+			creates, updates = nil, append(updates, creates...)
+		}
+		existing, err := t.create(l, creates)
+		if err != nil {
+			return err
+		}
+		creates, updates = nil, append(updates, existing...)
+		return t.update(l, updates, retried, 0)
+	})
+}
+
+// create writes the strings whose keys are absent, and returns the other records.
+func (t *target) create(l *lockedLedger, all []*record) (existing []*record, err error) {
+	var records []*record
+	for _, r := range all {
+		if r.Type == kv.TypeString {
+			records = append(records, r)
+		} else {
+			existing = append(existing, r)
+		}
+	}
+	if len(records) == 0 {
+		return existing, nil
+	}
+	replies, err := t.doInDB(records[0].db, func(p *pipeline) {
+		for _, r := range records {
+			addSet(p, r, true)
+		}
+	})
+	l.Lock()
+	defer l.Unlock()
+	for i, result := range replies {
+		if result.isNull() {
+			existing = append(existing, records[i])
+		} else {
+			l.commit(records[i])
+		}
+	}
+	return existing, err
+}
+
+// maxAborts is the number of failed transactions that prove that a client keeps writing the same value to a
+// key. One could be the key's expiry.
+const maxAborts = 3
+
+// update is a compare-and-set: it watches the keys, checks their states against the ledger, and writes in a
+// transaction. If a client's write aborts it, each half is retried separately, so one hot key delays no
+// others. aborts counts the failed transactions of a single record.
+func (t *target) update(l *lockedLedger, records []*record, retried bool, aborts int) error {
+	if len(records) == 0 {
+		return nil
+	}
+	db, keys := records[0].db, make([]string, len(records))
+	for i, r := range records {
+		keys[i] = r.key
+	}
+	found, err := t.fingerprints(db, keys, true)
+	if err != nil {
+		return err
+	}
+	var writes []*record
+	now := t.m.store.now()
+	l.Lock()
+	for i, r := range records {
+		if aborts == maxAborts {
+			l.markClientOwned(r)
+		}
+		if l.mayWrite(r, found[i], now, retried) {
+			writes = append(writes, r)
+		}
+	}
+	l.Unlock()
+	if len(writes) == 0 {
+		return nil
+	}
+	committed, err := t.write(db, writes)
+	if err != nil {
+		return err
+	}
+	if !committed {
+		if len(records) == 1 {
+			aborts++
+		}
+		if err := t.update(l, writes[:len(writes)/2], retried, aborts); err != nil {
+			return err
+		}
+		return t.update(l, writes[len(writes)/2:], retried, aborts)
+	}
+	l.Lock()
+	defer l.Unlock()
+	for _, r := range writes {
+		l.commit(r)
+	}
+	return nil
+}
+
+// write writes records in a transaction, and reports whether the watched keys have let it commit.
+func (t *target) write(db int, records []*record) (committed bool, err error) {
+	if r := records[0]; r.large && r.state.present { // it is alone in its batch
+		return t.writeLarge(r)
+	}
+	return t.runTransaction(db, func(p *pipeline) (err error) {
+		for i := 0; i < len(records) && err == nil; i++ {
+			err = addWrite(p, records[i], staging.BatchLimit(t.m.store.maxValue))
+		}
+		return err
+	})
+}
+
+func (t *target) runTransaction(db int, add func(*pipeline) error) (committed bool, err error) {
+	var body pipeline
+	if err := add(&body); err != nil {
+		return false, err
+	}
+	replies, err := t.doInDB(db, func(p *pipeline) {
+		p.add("MULTI")
+		p.buf, p.commands = append(p.buf, body.buf...), p.commands+body.commands
+		p.add("EXEC")
+	})
+	return err == nil && !replies[len(replies)-1].isNull(), err
+}
+
+// writeLarge loads a collection under a temporary name, and renames it in a transaction.
+func (t *target) writeLarge(r *record) (committed bool, err error) {
+	load, err := t.stage(r)
+	if errors.Is(err, staging.ErrDisturbed) { // a batch from a lost connection may have arrived late
+		load, err = t.stage(r)
+	}
+	if err == nil {
+		committed, err = t.runTransaction(r.db, func(p *pipeline) error {
+			for _, words := range load.CommitCommands(r.state.expiry) {
+				p.add(words...)
+			}
+			return nil
+		})
+	}
+	if !committed {
+		load.Abandon()
+	}
+	return committed, err
+}
+
+func (t *target) stage(r *record) (*staging.Load, error) {
+	load := staging.NewLoad(func(commands ...[]string) (numbers []int64, err error) {
+		replies, err := t.doInDB(r.db, func(p *pipeline) {
+			for _, words := range commands {
+				p.add(words...)
+			}
+		})
+		for _, one := range replies {
+			numbers = append(numbers, one.n)
+		}
+		return numbers, err
+	}, r.key, r.Type)
+	if err := dump.SplitIntoCommands(r.Type, r.key, r.members, staging.BatchLimit(t.m.store.maxValue), load.Add); err != nil {
+		return load, err
+	}
+	return load, load.Seal()
+}
+
+// storeFacts are the limits of the store, and its state before the copy.
+type storeFacts struct {
+	databases   int
+	maxKey      int   // bytes
+	maxValue    int64 // bytes
+	anySize     bool  // connections send DS ANYSIZE
+	stringsOnly bool  // by Config.StringsOnly, or because the store is an old one
+	fieldExpiry bool  // it has HPEXPIRETIME
+	stamps      bool  // it runs DS STAMP in a script
+	clockOffset time.Duration
+	info        map[string]string
+}
+
+// now returns the time on the store's clock, in Unix milliseconds.
+func (s *storeFacts) now() int64 { return time.Now().Add(s.clockOffset).UnixMilli() }

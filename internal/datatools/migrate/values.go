@@ -1,0 +1,264 @@
+package migrate
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// This file measures, reads, fingerprints and writes the value of a key. See collections.go for the types
+// other than string.
+
+// record is a key of the source as it was read.
+type record struct {
+	db    int
+	key   string
+	kind  string // as TYPE names it; empty if the key does not exist
+	size  int64  // of the value in bytes, an estimate until a collection is read; 0 for an unsupported type
+	value string
+	collection
+	// state is the desired state in the store. It is absent if the key does not exist or is skipped.
+	state   fingerprint
+	leftOut string // the reason, if the store can't hold the key
+}
+
+func (r *record) String() string { return fmt.Sprintf("%.80q in database %d", r.key, r.db) }
+
+// Reasons for leaving a key out. That of an unsupported type is typeReason followed by the type's name.
+const (
+	typeReason     = "of type "
+	databaseReason = "in a database that the store lacks (--databases)"
+	keyReason      = "with a name that is too long (--max-key)"
+	valueReason    = "with a value that is too large (--max-value)"
+)
+
+// unknownKind is the type of a key whose type changed while it was read. Such a key is read again.
+const unknownKind = "unknown"
+
+// admit decides whether the store can hold the record.
+func (s *storeFacts) admit(r *record) {
+	t, supported := dump.ParseType(r.kind)
+	switch r.Type = t; {
+	case r.kind == "":
+	case !supported || t != kv.TypeString && s.stringsOnly:
+		r.leftOut = typeReason + r.kind
+	case r.db >= s.databases:
+		r.leftOut = databaseReason
+	case len(r.key) > s.maxKey:
+		r.leftOut = keyReason
+	case t == kv.TypeString && r.size > s.maxString(), r.largest > s.maxValue:
+		r.leftOut = valueReason
+	}
+	if r.kind == "" || r.leftOut != "" {
+		r.state, r.value, r.expiring = fingerprint{}, "", nil
+	}
+}
+
+// describe reads the type, size and expiry of keys, but not their values.
+func (n *node) describe(db int, keys []string, store *storeFacts) ([]record, error) {
+	records := make([]record, len(keys))
+	if db >= n.databases { // only the store has this database
+		for i, key := range keys {
+			records[i] = record{db: db, key: key}
+		}
+		return records, nil
+	}
+	expiryCommand := "PTTL"
+	if n.absoluteExpiry {
+		expiryCommand = "PEXPIRETIME"
+	}
+	replies, err := n.doInDB(db, func(p *pipeline) {
+		for _, key := range keys {
+			p.add("STRLEN", key).add(expiryCommand, key)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	base := store.now()
+	if n.absoluteExpiry {
+		base = n.clockShift
+	}
+	var others []*record
+	for i, key := range keys {
+		r, size, expiry := &records[i], replies[2*i], replies[2*i+1]
+		*r = record{db: db, key: key, kind: "string", size: size.n, state: fingerprint{present: true}}
+		switch {
+		case size.isError() && !size.hasCode("WRONGTYPE"):
+			return nil, n.refusalError("to read "+r.String(), size)
+		case expiry.isError():
+			return nil, n.refusalError("to read "+r.String(), expiry)
+		case expiry.n == -2:
+			r.kind = ""
+		case expiry.n >= 0:
+			r.state.expiry = min(base+min(expiry.n, maxExpiry), maxExpiry)
+		}
+		if size.isError() && r.kind != "" {
+			others = append(others, r)
+		} else {
+			store.admit(r)
+		}
+	}
+	return records, n.readTypes(db, others, store)
+}
+
+// maxExpiry, some 140 million years in milliseconds, keeps sums of times from overflowing.
+const maxExpiry = 1 << 62
+
+// readTypes fills in the types of keys that are not strings, and measures those that the store can hold.
+func (n *node) readTypes(db int, records []*record, store *storeFacts) error {
+	replies, err := n.doInDB(db, func(p *pipeline) {
+		for _, r := range records {
+			p.add("TYPE", r.key)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	for i, kind := range replies {
+		r := records[i]
+		if r.kind = kind.text; kind.isError() || kind.text == "string" {
+			r.kind = unknownKind
+		} else if kind.text == "none" {
+			r.kind = ""
+		}
+		store.admit(r)
+	}
+	return n.measureCollections(db, slices.DeleteFunc(records, func(r *record) bool { return !r.state.present }))
+}
+
+// read reads keys, and passes them to visit in batches of bounded size. The commands for one key are not
+// atomic; a key that changes between them is reported as changed, and read again.
+func (n *node) read(db int, keys []string, store *storeFacts, visit func([]record) error) error {
+	records, err := n.describe(db, keys, store)
+	if err != nil {
+		return err
+	}
+	return forEachBatch(records, func(batch []record) error {
+		defer func() {
+			batch[0].release() // a large collection is alone in its batch
+			clear(batch)
+		}()
+		if err := n.readStrings(db, batch, store); err != nil {
+			return err
+		}
+		if err := n.readMembers(db, batch, store, true); err != nil {
+			return err
+		}
+		return visit(batch)
+	})
+}
+
+// forEachBatch splits records into batches whose values fit into memory.
+func forEachBatch(records []record, visit func([]record) error) error {
+	const memberOverhead = 200 // bytes in a reply
+	for len(records) > 0 {
+		length := batchLength(len(records), func(i int) int64 {
+			r := &records[i]
+			if r.large {
+				return batchBytes + 1
+			}
+			return int64(len(r.key)) + r.size + r.count*memberOverhead
+		})
+		if err := visit(records[:length]); err != nil {
+			return err
+		}
+		records = records[length:]
+	}
+	return nil
+}
+
+// readMembers reads the collections of a batch; see readCollections.
+func (n *node) readMembers(db int, batch []record, store *storeFacts, keep bool) error {
+	var wanted []*record
+	for i := range batch {
+		if batch[i].state.present && batch[i].Type != kv.TypeString {
+			wanted = append(wanted, &batch[i])
+		}
+	}
+	err := n.readCollections(db, wanted, keep)
+	for _, r := range wanted {
+		store.admit(r)
+	}
+	return err
+}
+
+// summarizeMembers sets the size and the digest of the collections among the records.
+func (n *node) summarizeMembers(db int, records []record, store *storeFacts) error {
+	return forEachBatch(records, func(batch []record) error { return n.readMembers(db, batch, store, false) })
+}
+
+func (n *node) readStrings(db int, batch []record, store *storeFacts) error {
+	var wanted []*record
+	replies, err := n.doInDB(db, func(p *pipeline) {
+		for i := range batch {
+			if batch[i].state.present && batch[i].Type == kv.TypeString {
+				wanted = append(wanted, &batch[i])
+				p.add("GET", batch[i].key)
+			}
+		}
+	})
+	for i, value := range replies {
+		switch r := wanted[i]; {
+		case value.hasCode("WRONGTYPE"):
+			r.kind = unknownKind
+		case value.isError():
+			return n.refusalError("to read "+r.String(), value)
+		case value.isNull():
+			r.kind = ""
+		default:
+			r.value, r.size, r.state.digest = value.text, int64(len(value.text)), xxh3.HashString(value.text)
+		}
+		store.admit(wanted[i])
+	}
+	return err
+}
+
+// addFingerprint appends the two commands whose replies parseFingerprint takes. DIGEST is the XXH3 hash
+// of a string.
+func addFingerprint(p *pipeline, key string) { p.add("DIGEST", key).add("PEXPIRETIME", key) }
+
+func parseFingerprint(digest, expiry reply) fingerprint {
+	if digest.isNull() || expiry.n == -2 {
+		return fingerprint{}
+	}
+	sum, _ := strconv.ParseUint(digest.text, 16, 64)
+	return fingerprint{present: true, digest: sum, expiry: min(max(expiry.n, 0), maxExpiry)}
+}
+
+// addWrite appends the commands that give a key the state of the record, which is not a large collection. For
+// a collection they must run in a transaction.
+func addWrite(p *pipeline, r *record, batch dump.Limit) error {
+	if r.state.present && r.Type == kv.TypeString {
+		addSet(p, r, false)
+		return nil
+	}
+	if p.add("DEL", r.key); !r.state.present {
+		return nil
+	}
+	err := dump.SplitIntoCommands(r.Type, r.key, r.members, batch, func(words []string, _ int) error {
+		p.add(words...)
+		return nil
+	})
+	if r.state.expiry != 0 {
+		p.add("PEXPIREAT", r.key, strconv.FormatInt(r.state.expiry, 10))
+	}
+	return err
+}
+
+// addSet appends the command that writes a string. With ifAbsent, its reply is null if the key exists.
+func addSet(p *pipeline, r *record, ifAbsent bool) {
+	words := append(make([]string, 0, 6), "SET", r.key, r.value)
+	if r.state.expiry != 0 {
+		words = append(words, "PXAT", strconv.FormatInt(r.state.expiry, 10))
+	}
+	if ifAbsent {
+		words = append(words, "NX")
+	}
+	p.add(words...)
+}

@@ -1,0 +1,209 @@
+package staging
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/binary"
+	"hash/maphash"
+	"io"
+	"math"
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/scratch"
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// runBytes is how much a Buffer sorts in memory.
+const runBytes = 16 << 20
+
+// Buffer holds the members of one collection, and returns them in the order of the store's first tree. It is
+// an external merge sort, which uses the temporary directory for more than runBytes.
+type Buffer struct {
+	kind     kv.Type
+	seed     maphash.Seed
+	maxBytes int
+	added    uint64
+
+	arena   []byte  // the encoded members of the current run
+	entries []entry // one for each of them
+	file    *scratch.File
+	runEnds []int64 // offsets in file
+}
+
+// sortKey orders members. Equal keys mean equal names: a collision of 96 bits, of which 64 have a random
+// seed, is negligible. So a merge need not hold a name for each run.
+type sortKey struct {
+	hash uint32 // the store's; 0 in a list or a stream
+	id   uint64 // a second hash; the index in a list or a stream
+}
+
+func (k sortKey) compare(other sortKey) int {
+	return cmp.Or(cmp.Compare(k.hash, other.hash), cmp.Compare(k.id, other.id))
+}
+
+type entry struct {
+	sortKey
+	start, end int // in arena
+}
+
+// An encoded member is: hash (4 bytes), id (8), score or expiry (8), length of the name (4) and the value
+// (4), name, value. The name of a stream's row is its words, each after its length (4).
+const headerBytes = 28
+
+// NewBuffer returns an empty Buffer for a type of collection.
+func NewBuffer(t kv.Type) *Buffer {
+	return &Buffer{kind: t, seed: maphash.MakeSeed(), maxBytes: runBytes}
+}
+
+// Reset empties the buffer for another collection, and releases its disk space.
+func (b *Buffer) Reset(t kv.Type) {
+	if b.file != nil {
+		_ = b.file.Close()
+	}
+	b.kind, b.added, b.arena, b.entries, b.file, b.runEnds = t, 0, b.arena[:0], b.entries[:0], nil, nil
+}
+
+// Close releases the buffer's disk space.
+func (b *Buffer) Close() { b.Reset(b.kind) }
+
+// Add appends a copy of a member.
+func (b *Buffer) Add(m *dump.Member) error {
+	if len(b.arena) >= b.maxBytes {
+		if err := b.spill(); err != nil {
+			return err
+		}
+	}
+	key, start := sortKey{id: b.added}, len(b.arena)
+	if b.added++; b.kind != kv.TypeList && b.kind != kv.TypeStream {
+		key = sortKey{command.HashMember(m.Name), maphash.Bytes(b.seed, m.Name)}
+	}
+	e, number := binary.LittleEndian, uint64(m.Expiry)
+	if b.kind == kv.TypeSortedSet {
+		number = math.Float64bits(m.Score)
+	}
+	b.arena = e.AppendUint64(e.AppendUint64(e.AppendUint32(b.arena, key.hash), key.id), number)
+	b.arena = e.AppendUint32(e.AppendUint32(b.arena, uint32(int(m.Size())-len(m.Value)+4*len(m.Row))), uint32(len(m.Value)))
+	for _, word := range m.Row {
+		b.arena = append(e.AppendUint32(b.arena, uint32(len(word))), word...)
+	}
+	b.arena = append(append(b.arena, m.Name...), m.Value...)
+	b.entries = append(b.entries, entry{key, start, len(b.arena)})
+	return nil
+}
+
+func (b *Buffer) sortEntries() {
+	slices.SortFunc(b.entries, func(x, y entry) int { return cmp.Or(x.compare(y.sortKey), x.start-y.start) })
+}
+
+// spill writes the current run to the file.
+func (b *Buffer) spill() (err error) {
+	if b.file == nil {
+		if b.file, err = scratch.New(""); err != nil {
+			return err
+		}
+	}
+	b.sortEntries()
+	w := bufio.NewWriterSize(b.file, 256<<10)
+	for _, e := range b.entries {
+		_, _ = w.Write(b.arena[e.start:e.end]) // Flush returns the error
+	}
+	end := int64(len(b.arena))
+	if n := len(b.runEnds); n > 0 {
+		end += b.runEnds[n-1]
+	}
+	b.runEnds, b.arena, b.entries = append(b.runEnds, end), b.arena[:0], b.entries[:0]
+	return w.Flush()
+}
+
+// maxOrdered is the size up to which the members keep their order, which a small hash shows to its clients.
+const maxOrdered = 512
+
+// Members implements dump.Members, and may be called repeatedly. Of the members that have the same name it
+// visits the one that was added last, except in a list or a stream.
+func (b *Buffer) Members(visit func(*dump.Member) error) error {
+	if b.file != nil {
+		return b.merge(visit)
+	}
+	b.sortEntries()
+	slices.Reverse(b.entries)
+	b.entries = slices.CompactFunc(b.entries, func(x, y entry) bool { return x.sortKey == y.sortKey })
+	if slices.Reverse(b.entries); len(b.entries) <= maxOrdered {
+		slices.SortFunc(b.entries, func(x, y entry) int { return x.start - y.start })
+	}
+	var m dump.Member
+	for _, e := range b.entries {
+		b.decodeMember(b.arena[e.start:e.end], &m)
+		if err := visit(&m); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *Buffer) decodeMember(encoded []byte, m *dump.Member) {
+	nameEnd := headerBytes + binary.LittleEndian.Uint32(encoded[20:])
+	m.Name, m.Value = encoded[headerBytes:nameEnd], encoded[nameEnd:]
+	switch number := binary.LittleEndian.Uint64(encoded[12:]); b.kind {
+	case kv.TypeSortedSet:
+		m.Score = math.Float64frombits(number)
+	case kv.TypeHash:
+		m.Expiry = int64(number)
+	case kv.TypeStream:
+		for m.Row = m.Row[:0]; len(m.Name) > 0; {
+			end := 4 + binary.LittleEndian.Uint32(m.Name)
+			m.Row, m.Name = append(m.Row, m.Name[4:end]), m.Name[end:]
+		}
+	}
+}
+
+// run is a position in a sorted run of the file.
+type run struct {
+	sortKey
+	index  int
+	size   int64 // of the encoded member
+	reader *bufio.Reader
+}
+
+// enqueue reads the header of the run's next member, and inserts the run into a queue whose last element is
+// the lowest. It leaves out a run that has ended.
+func (r *run) enqueue(queue []*run) ([]*run, error) {
+	header, err := r.reader.Peek(headerBytes)
+	if err == io.EOF && len(header) == 0 {
+		return queue, nil
+	} else if err != nil {
+		return nil, err
+	}
+	e := binary.LittleEndian
+	r.sortKey = sortKey{e.Uint32(header), e.Uint64(header[4:])}
+	r.size = headerBytes + int64(e.Uint32(header[20:])) + int64(e.Uint32(header[24:]))
+	at, _ := slices.BinarySearchFunc(queue, r, func(x, y *run) int { return cmp.Or(y.compare(x.sortKey), y.index-x.index) })
+	return slices.Insert(queue, at, r), nil
+}
+
+func (b *Buffer) merge(visit func(*dump.Member) error) (err error) {
+	if len(b.entries) > 0 {
+		err = b.spill()
+	}
+	var queue []*run
+	for i, start := 0, int64(0); i < len(b.runEnds) && err == nil; i, start = i+1, b.runEnds[i] {
+		r := &run{index: i, reader: bufio.NewReaderSize(io.NewSectionReader(b.file, start, b.runEnds[i]-start), 32<<10)}
+		queue, err = r.enqueue(queue)
+	}
+	var encoded []byte
+	var m dump.Member
+	for len(queue) > 0 && err == nil {
+		r := queue[len(queue)-1]
+		key := r.sortKey
+		encoded = slices.Grow(encoded[:0], int(r.size))[:r.size]
+		if _, err = io.ReadFull(r.reader, encoded); err == nil {
+			queue, err = r.enqueue(queue[:len(queue)-1])
+		}
+		if err == nil && (len(queue) == 0 || queue[len(queue)-1].sortKey != key) {
+			b.decodeMember(encoded, &m)
+			err = visit(&m)
+		}
+	}
+	return err
+}

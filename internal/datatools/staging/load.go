@@ -1,0 +1,143 @@
+package staging
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// Prefix begins the name of every temporary key.
+const Prefix = "dsctl-loading:"
+
+// abandonedAfter is the TTL of a temporary key. Each batch renews it.
+const abandonedAfter = 10 * time.Minute
+
+// ErrDisturbed means that the temporary key did not have the expected members. The load may be started again.
+var ErrDisturbed = errors.New("a temporary key (" + Prefix + "…) was evicted, or changed by another client")
+
+// BatchLimit returns the size of a batch for a store with this --max-value. A large batch is faster for a
+// sorted set, whose second tree changes at random places.
+func BatchLimit(maxValue int64) dump.Limit {
+	return dump.Limit{Members: 20_000, Bytes: min(maxValue, 1<<20)}
+}
+
+// StoredBytes estimates how much a member adds to the size that maxmemory limits.
+func StoredBytes(t kv.Type, m *dump.Member) int64 {
+	switch t {
+	case kv.TypeList, kv.TypeStream:
+		return m.Size() + 2
+	case kv.TypeSortedSet:
+		return 2*m.Size() + 24
+	}
+	if m.Expiry != 0 { // the field is also in the index by expiry
+		return m.Size() + int64(len(m.Name)) + 24
+	}
+	return m.Size() + 6
+}
+
+// Exec sends commands to the key's database as a pipeline, and returns the integer of each reply that is one.
+// Any error reply is an error.
+type Exec func(commands ...[]string) ([]int64, error)
+
+// Load is one attempt to load a collection.
+type Load struct {
+	// Name is the name of the temporary key.
+	Name    string
+	exec    Exec
+	key     string
+	kind    kv.Type
+	members int64
+	begun   bool
+	// expiries holds the commands that set the expiries of fields. They are sent with the next batch.
+	expiries [][]string
+	marked   bool // the hash has markerField
+}
+
+// NewLoad returns a load that has not sent anything yet.
+func NewLoad(exec Exec, key string, t kv.Type) *Load {
+	return &Load{Name: fmt.Sprintf("%s%016x", Prefix, xxh3.HashString(key)), exec: exec, key: key, kind: t}
+}
+
+// markerField is added to a hash before any of its fields gets an expiry, and removed by the commit. The
+// length of such a hash is unpredictable, so the marker shows that it is still the same key.
+const markerField = Prefix + "\x00marker"
+
+// Add runs a command of dump.SplitIntoCommands on the temporary key. No member of a hash or a set may be
+// added twice.
+func (l *Load) Add(words []string, members int) error {
+	switch words[0] {
+	case "DS":
+		words[2] = l.Name
+	case "HPEXPIREAT":
+		l.expiries = append(l.expiries, slices.Concat(words[:1], []string{l.Name}, words[2:]))
+		return l.mark()
+	default:
+		words[1] = l.Name
+	}
+	commands := append(l.expiries, words, []string{"PEXPIRE", l.Name, strconv.FormatInt(abandonedAfter.Milliseconds(), 10)})
+	if !l.begun {
+		commands = slices.Insert(commands, 0, []string{"DEL", l.Name})
+	}
+	l.begun, l.expiries = true, nil
+	replies, err := l.exec(commands...)
+	if err != nil {
+		return err
+	}
+	expected := int64(members)
+	if l.members += expected; l.kind == kv.TypeList {
+		expected = l.members
+	}
+	if replies[len(replies)-2] != expected && l.kind != kv.TypeStream { // DS XLOAD checks the order of the IDs
+		return ErrDisturbed
+	}
+	return nil
+}
+
+func (l *Load) mark() error {
+	if l.marked {
+		return nil
+	}
+	l.marked = true
+	replies, err := l.exec([]string{"HSET", l.Name, markerField, ""}, []string{"HLEN", l.Name})
+	if err == nil && replies[1] != l.members+1 {
+		return ErrDisturbed
+	}
+	return err
+}
+
+// Seal checks that the temporary key is complete, and watches it: the connection's next transaction fails if
+// it changes. A hash whose fields expire is not watched, because it changes by itself.
+func (l *Load) Seal() error {
+	commands, expected := [][]string{{"WATCH", l.Name}, {dump.LengthCommand(l.kind), l.Name}}, l.members
+	if l.marked {
+		commands, expected = append(l.expiries, []string{"HEXISTS", l.Name, markerField}), 1
+	}
+	replies, err := l.exec(commands...)
+	if err == nil && replies[len(replies)-1] != expected {
+		return ErrDisturbed
+	}
+	return err
+}
+
+// CommitCommands returns the commands that give the sealed collection its name and its expiry (0 = none).
+// They must run in the connection's next transaction.
+func (l *Load) CommitCommands(expiry int64) [][]string {
+	commands := [][]string{{"RENAME", l.Name, l.key}, {"PERSIST", l.key}}
+	if expiry != 0 {
+		commands[1] = []string{"PEXPIREAT", l.key, strconv.FormatInt(expiry, 10)}
+	}
+	if l.marked {
+		commands = append(commands, []string{"HDEL", l.key, markerField})
+	}
+	return commands
+}
+
+// Abandon tries to delete the temporary key.
+func (l *Load) Abandon() { _, _ = l.exec([]string{"DEL", l.Name}) }

@@ -1,0 +1,114 @@
+package transfer
+
+import (
+	"context"
+	"slices"
+	"strconv"
+
+	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/staging"
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// collectionLoader writes the collections of one attempt to restore. One that fits into a command is
+// pipelined with the strings. A larger one is staged over a connection of its own.
+type collectionLoader struct {
+	*restoration
+	ctx    context.Context
+	lanes  loader
+	buffer *staging.Buffer // nil until it is needed, like conn
+	conn   *conn
+}
+
+func (c *collectionLoader) close() {
+	if c.buffer != nil {
+		c.buffer.Close()
+	}
+	if c.conn != nil {
+		c.conn.close()
+	}
+}
+
+// maxHeldCommands limits the transaction for a hash, which needs a command for each expiry of its fields.
+// A hash with more is staged, which takes several round trips.
+const maxHeldCommands = 2000
+
+// put replaces the record's key, and reports whether the collection has any member.
+func (c *collectionLoader) put(r *dump.Record) (exists bool, err error) {
+	members, err := c.sortMembers(r)
+	if err != nil {
+		return false, err
+	}
+	var held [][]string // the first batch, which is sent once it is known whether others follow
+	var heldMembers int
+	var load *staging.Load
+	err = dump.SplitIntoCommands(r.Type, string(r.Key), members, c.batch, func(words []string, n int) (err error) {
+		if load == nil && (held == nil || words[0] != held[0][0] && len(held) < maxHeldCommands) {
+			held, heldMembers = append(held, slices.Clone(words)), heldMembers+n
+			return nil
+		}
+		if load == nil {
+			load, err = c.beginLoad(r)
+		}
+		for ; len(held) > 0 && err == nil; held, heldMembers = held[1:], 0 {
+			err = load.Add(held[0], heldMembers)
+		}
+		if err != nil {
+			return err
+		}
+		return load.Add(words, n)
+	})
+	if load == nil && err == nil {
+		return held != nil, c.lanes.putCollection(r, held)
+	} else if load == nil {
+		return false, err
+	}
+	if err == nil {
+		err = c.commit(load, r.Expiry)
+	}
+	if isErrorReply(err) { // as for lack of room, which the temporary key would make worse
+		load.Abandon()
+	}
+	return true, err
+}
+
+// sortMembers returns the record's members in the order in which the store accepts them fastest.
+func (c *collectionLoader) sortMembers(r *dump.Record) (dump.Members, error) {
+	if r.Type == kv.TypeList || r.Type == kv.TypeStream {
+		return r.Members, nil
+	}
+	if c.buffer == nil {
+		c.buffer = staging.NewBuffer(r.Type)
+	}
+	c.buffer.Reset(r.Type)
+	return c.buffer.Members, r.Members(c.buffer.Add)
+}
+
+func (c *collectionLoader) beginLoad(r *dump.Record) (_ *staging.Load, err error) {
+	if err := c.lanes.drain(); err != nil { // the file may have the same key earlier
+		return nil, err
+	}
+	if c.conn == nil {
+		if c.conn, err = dial(c.ctx, c.to); err != nil {
+			return nil, err
+		}
+	}
+	if _, err := c.conn.do("SELECT", strconv.Itoa(r.DB)); err != nil {
+		return nil, err
+	}
+	return staging.NewLoad(c.conn.doAll, string(r.Key), r.Type), nil
+}
+
+func (c *collectionLoader) commit(load *staging.Load, expiry int64) error {
+	if err := load.Seal(); err != nil {
+		return err
+	}
+	if _, err := c.conn.doAll(slices.Insert(load.CommitCommands(expiry), 0, []string{"MULTI"})...); err != nil {
+		return err
+	}
+	replies, err := c.conn.do("EXEC")
+	if err == nil && len(replies) == 0 {
+		return staging.ErrDisturbed
+	}
+	return err
+}

@@ -1,0 +1,127 @@
+package transfer_test
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/datatools/transfer"
+)
+
+// corruptEverywhere changes a byte of each occurrence of a text in the servers' logs, and empties all caches.
+func corruptEverywhere(t *testing.T, c *embedtest.Cluster, text string) {
+	c.AwaitConverged()
+	c.StopAll()
+	for server := range 3 {
+		logs, err := filepath.Glob(filepath.Join(c.Dir(server), "*.log"))
+		must(t, err)
+		for _, name := range logs {
+			data, err := os.ReadFile(name)
+			must(t, err)
+			f, err := os.OpenFile(name, os.O_WRONLY, 0)
+			must(t, err)
+			for _, at := range regexp.MustCompile(text).FindAllIndex(bytes.TrimRight(data, "\x00"), -1) {
+				_, err = f.WriteAt([]byte("!"), int64(at[0]))
+				must(t, err)
+			}
+			must(t, f.Close())
+		}
+	}
+	c.StartAll()
+}
+
+// The corrupt keys fail at each place where a backup reads: in the record, in a later slice of a group, and
+// in the middle of a collection that is written to the spool as it arrives.
+func TestBackupLeavesOutCorruptKeys(t *testing.T) {
+	t.Parallel()
+	c := embedtest.New(t, embed.RouterConfig{})
+	db := connect(t, c)
+	const marker = "<corrupt>"
+	medium, large := numbered(" %0100d", 1000), numbered(" %d", 20_000)
+	run(t, db, "SET string "+marker, "SET mended "+marker, "SADD \xffsmall "+marker,
+		"RPUSH medium"+medium+" "+marker+medium, "RPUSH large"+large+" "+marker+large)
+	for i := range 300 {
+		value := fmt.Sprintf("%015000d", i)
+		if i == 150 {
+			value += marker
+		}
+		run(t, db, "XADD stream * f "+value)
+	}
+	run(t, db, "SET intact v", "RPUSH intact:medium"+medium, "RPUSH intact:large"+large+large+large)
+	corruptEverywhere(t, c, marker)
+	db = connect(t, c)
+
+	path, o, mended := filepath.Join(t.TempDir(), "b.rdb"), quiet(), false
+	o.Progress = func(int64, int64) {
+		if !mended {
+			run(t, db, "SET mended v")
+		}
+		mended = true
+	}
+	res, err := transfer.Backup(t.Context(), addressOf(c), path, o)
+	must(t, err)
+	var names []string
+	for _, k := range res.Damaged {
+		names = append(names, k.Name())
+	}
+	if got := fmt.Sprintf("%q", names); got != `["large" "medium" "stream" "string" "\xffsmall"]` || res.Keys != 4 || res.ApartAs != "" {
+		t.Fatalf("%+v", res)
+	}
+	for _, name := range names {
+		run(t, db, "DEL "+name)
+	}
+	want := readAllKeys(t, db)
+	run(t, db, "FLUSHALL")
+	_, err = transfer.Restore(t.Context(), addressOf(c), path, false, quiet())
+	must(t, err)
+	assertSameKeys(t, "restored", want, readAllKeys(t, db))
+}
+
+// The manual tells operators to delete the keys that a backup leaves out. The record of each key is corrupt
+// here, so the pages of the large lists are left to the collector.
+func TestCorruptKeysCanBeDeleted(t *testing.T) {
+	t.Parallel()
+	c := embedtest.New(t, embed.RouterConfig{})
+	db, ctx := connect(t, c), t.Context()
+	const marker = "<corrupt>"
+	keys := func(i int) []string {
+		return []string{fmt.Sprint("string", i), fmt.Sprint("small", i), fmt.Sprint("paged", i), fmt.Sprint("expiring", i)}
+	}
+	for i := range 3 {
+		k := keys(i)
+		run(t, db, "SET "+k[0]+" "+marker, "SADD "+k[1]+" "+marker, "RPUSH "+k[2]+numbered(" %0100d", 1000),
+			"RPUSH "+k[2]+" "+marker, "HSET "+k[3]+" f "+marker, "HEXPIRE "+k[3]+" 1000 FIELDS 1 f")
+	}
+	corruptEverywhere(t, c, marker)
+	db = connect(t, c)
+	for _, key := range keys(0) {
+		if err := db.Dump(ctx, key).Err(); !strings.HasPrefix(fmt.Sprint(err), "ROTTEN") {
+			t.Errorf("DUMP %s: %v", key, err)
+		}
+		if n, err := db.Del(ctx, key).Result(); n != 1 {
+			t.Errorf("DEL %s: %d, %v", key, n, err)
+		}
+	}
+	if n, err := db.Unlink(ctx, keys(1)...).Result(); n != 4 {
+		t.Errorf("UNLINK of several keys: %d, %v", n, err)
+	}
+	_, err := db.TxPipelined(ctx, func(p redis.Pipeliner) error {
+		for _, key := range keys(2) {
+			p.Del(ctx, key)
+		}
+		return nil
+	})
+	must(t, err)
+	if left := db.Keys(ctx, "*").Val(); len(left) > 0 {
+		t.Fatalf("%q are left", left)
+	}
+	c.AwaitConverged()
+}

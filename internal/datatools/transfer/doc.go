@@ -1,0 +1,24 @@
+// Package transfer implements online backup, restore and export.
+//
+// A backup reads the store while clients write to it. Client tracking reports each key that changes, and
+// those keys are read again until none is left, which yields a point-in-time snapshot. CLIENT PAUSE only
+// forces this loop to converge. The largest collections are not read again: the backup takes a new DS
+// SNAPSHOT of each, and reads the last one after the loop. Function libraries are read in each round.
+//
+// A restore replaces a small collection in one transaction, and loads a large one with package staging.
+//
+// Rejected: servers that retain their log as of a given position. Hinted and buffered records would need a
+// second mechanism, and a slow reader would fill the disk. Rejected too: copy-on-write of the old record at
+// a key's first write, which would add a read to that write.
+//
+// A restore loads a stream with DS XLOAD. Rejected: XADD and XCLAIM, which cannot recreate a pending entry
+// that was deleted.
+//
+// # Longer tests
+//
+// The first command restores your own dump files, and compares the store with redis-server and with its own
+// backup. The second takes backups while workers move a million jobs between queues.
+//
+//	DS_DUMPS='DIR/*.rdb' go test ./internal/datatools/transfer -run PublicDumps
+//	go test -v ./internal/datatools/transfer -run BackupOfBusyQueues -jobs 1000000
+package transfer

@@ -1,0 +1,130 @@
+package transfer_test
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/datatools/transfer"
+)
+
+// requestCounter counts the writes that contain a command. A client needs one for each round trip.
+type requestCounter struct {
+	io.Writer
+	count *atomic.Int64
+}
+
+func (r requestCounter) Write(p []byte) (int, error) {
+	if string(p) != "\r\n" {
+		r.count.Add(1)
+	}
+	return r.Writer.Write(p)
+}
+
+// countRequests returns the address of a proxy for a store.
+func countRequests(t *testing.T, to transfer.Address, count *atomic.Int64) transfer.Address {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	var tasks sync.WaitGroup
+	t.Cleanup(func() { l.Close(); tasks.Wait() })
+	tasks.Go(func() {
+		for client, err := l.Accept(); err == nil; client, err = l.Accept() {
+			store, err := net.Dial("tcp", to.Host)
+			if err != nil {
+				client.Close()
+				continue
+			}
+			tasks.Go(func() { _, _ = io.Copy(requestCounter{store, count}, client); store.Close() })
+			tasks.Go(func() { _, _ = io.Copy(client, store); client.Close() })
+		}
+	})
+	return transfer.Address{Host: l.Addr().String()}
+}
+
+// runForEach runs a command n times in a pipeline, each time with the number in place of "#" in its key.
+func runForEach(t *testing.T, db *redis.Client, n int, line string) {
+	t.Helper()
+	words := strings.Split(line, " ")
+	_, err := db.Pipelined(t.Context(), func(p redis.Pipeliner) error {
+		for i := range n {
+			args := []any{words[0], strings.Replace(words[1], "#", fmt.Sprint(i), 1)}
+			for _, word := range words[2:] {
+				args = append(args, word)
+			}
+			p.Do(t.Context(), args...)
+		}
+		return nil
+	})
+	must(t, err)
+}
+
+// There are more collections than the router's budget has room for snapshots, and all change during the backup. The
+// medium ones need several slices. None may cost a round trip of its own.
+func TestManyChangingCollections(t *testing.T) {
+	t.Parallel()
+	const small, medium, maxRequests = 4200, 25, 400
+	c := embedtest.New(t, embed.RouterConfig{LargeBudget: 4 << 20})
+	db := connect(t, c)
+	runForEach(t, db, small, "RPUSH small:# a")
+	runForEach(t, db, medium, "RPUSH list:#"+numbered(" %d", 4100))
+	runForEach(t, db, medium, "HSET hash:#"+numbered(" f%[1]d %01000[1]d", 70))
+	runForEach(t, db, medium, "SADD set:#"+numbered(" %01000d", 70))
+	runForEach(t, db, medium, "ZADD zset:#"+numbered(" 0.%[1]d %01000[1]d", 70))
+	for i := range 3 {
+		runForEach(t, db, medium, fmt.Sprintf("XADD stream:# * f %040000d", i))
+	}
+	o, changed := quiet(), false
+	o.Progress = func(done, _ int64) {
+		if changed || done < small+5*medium {
+			return
+		}
+		changed = true
+		runForEach(t, db, small, "RPUSH small:# b")
+		for _, line := range []string{"LPOP list:#", "HSET hash:# f1 v", "SADD set:# m", "ZADD zset:# 1 m", "XADD stream:# * f v"} {
+			runForEach(t, db, medium, line)
+		}
+	}
+	var requests atomic.Int64
+	path := filepath.Join(t.TempDir(), "b.rdb")
+	_, err := transfer.Backup(t.Context(), countRequests(t, addressOf(c), &requests), path, o)
+	if t.Log(requests.Load(), "requests"); err != nil || !changed || requests.Load() > maxRequests {
+		t.Fatalf("changed: %v, %d requests: %v", changed, requests.Load(), err)
+	}
+	theirs, _ := startRedis(t, "--dir", filepath.Dir(path), "--dbfilename", "b.rdb")
+	assertSameKeys(t, "the backup", readAllKeys(t, db), readAllKeys(t, theirs))
+}
+
+// A connection gets snapshots until they fill their share of the budget, which is 4 MiB here. Other
+// connections still get theirs, and dropped ones make room.
+func TestSnapshotsAreLimitedByMemory(t *testing.T) {
+	t.Parallel()
+	c := embedtest.New(t, embed.RouterConfig{LargeBudget: 16 << 20})
+	db, ctx := connect(t, c), t.Context()
+	run(t, db, "RPUSH list a")
+	first := db.Conn()
+	defer first.Close()
+	replies, err := first.Pipelined(ctx, func(p redis.Pipeliner) error {
+		for range 7000 {
+			p.Do(ctx, "DS", "SNAPSHOT", "TAKE", "list")
+		}
+		return nil
+	})
+	granted := slices.IndexFunc(replies, func(r redis.Cmder) bool { return r.Err() != nil })
+	if granted < 5000 || !strings.Contains(fmt.Sprint(err), "too many open snapshots") {
+		t.Fatalf("%d snapshots, then %v", granted, err)
+	}
+	id := replies[0].(*redis.Cmd).Val().([]any)[0]
+	must(t, first.Do(ctx, "DS", "SNAPSHOT", "DROP", id).Err())
+	must(t, first.Do(ctx, "DS", "SNAPSHOT", "TAKE", "list").Err())
+	run(t, db, "DS SNAPSHOT TAKE list")
+}

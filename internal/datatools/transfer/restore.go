@@ -1,0 +1,139 @@
+package transfer
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// Restored is the outcome of a restore.
+type Restored struct {
+	Keys      int64 `json:"keys"`    // written, and not expired at that time
+	Expired   int64 `json:"expired"` // in the file, but past their expiry, or without members
+	Evicted   int64 `json:"evicted"` // by the store meanwhile because of maxmemory, whether from the file or not
+	Libraries int64 `json:"functions,omitempty"`
+	dump.Skipped
+}
+
+// restoration is the state of one restore.
+type restoration struct {
+	Options
+	to          Address
+	in          *input
+	replace     bool
+	batch       dump.Limit // of a command that adds members
+	content     fileStats
+	memory      memoryStats // before the first write
+	evicts      bool        // the store must evict other keys to make room
+	sent        int64       // the most records that an attempt has sent
+	nextLibrary int         // index in in.libraries
+	result      Restored
+}
+
+// Restore writes the keys of a file to a store. It reads the whole file first, and writes nothing if the file
+// is damaged or exceeds a limit of the store. Without replace the store must be empty.
+func Restore(ctx context.Context, a Address, path string, replace bool, o Options) (Restored, error) {
+	in, err := openInput(ctx, path, o)
+	if err != nil {
+		return Restored{}, fmt.Errorf("%w. Nothing was restored", err)
+	}
+	defer in.close()
+	r := &restoration{Options: o, to: a, in: in, replace: replace}
+	if err := r.check(ctx); err != nil {
+		return Restored{}, fmt.Errorf("%w. Nothing was restored", err)
+	}
+	if err := r.withConn(ctx, r.loadLibraries); err != nil {
+		return Restored{}, fmt.Errorf("%w. No key was restored", err)
+	}
+	// Writing a record twice does no harm, so after a failover the whole file is written again.
+	if err := withRetries(ctx, a, o, "restore", func() error { return r.write(ctx) }); err != nil {
+		return Restored{}, fmt.Errorf("the restore is incomplete, with at most %d of %d keys written: %w. Run it again with --replace", r.sent, r.content.records, err)
+	}
+	if r.memory.limit > 0 {
+		if err := r.withConn(ctx, func(c *conn) error { return r.countEvictions(ctx, c) }); err != nil {
+			o.Note(fmt.Sprintf("all keys were written, but the number of evictions is unknown: %v", err))
+		}
+	}
+	return r.result, nil
+}
+
+// withConn calls f with a connection, and again with a new one after a failover.
+func (r *restoration) withConn(ctx context.Context, f func(*conn) error) error {
+	return withRetries(ctx, r.to, r.Options, "check", func() error {
+		c, err := dial(ctx, r.to)
+		if err != nil {
+			return err
+		}
+		defer c.close()
+		return f(c)
+	})
+}
+
+// check verifies the file and compares it with the store's limits.
+func (r *restoration) check(ctx context.Context) (err error) {
+	if err := r.withConn(ctx, r.readClock); err != nil {
+		return err
+	}
+	if r.result.Skipped, err = r.in.verify(ctx, r.countRecord); err != nil {
+		return err
+	}
+	return r.withConn(ctx, func(c *conn) error { return r.checkLimits(ctx, c) })
+}
+
+// readClock learns the store's time, which decides when a key expires.
+func (r *restoration) readClock(c *conn) error {
+	reply, err := c.do("TIME")
+	if hasErrorPrefix(err, "NOPERM") || err == nil && len(reply) != 2 {
+		return nil // fall back to this host's clock
+	} else if err != nil {
+		return err
+	}
+	seconds, _ := strconv.ParseInt(string(reply[0]), 10, 64)
+	micros, _ := strconv.ParseInt(string(reply[1]), 10, 64)
+	r.in.ahead = seconds*1000 + micros/1000 - time.Now().UnixMilli()
+	return nil
+}
+
+func (r *restoration) hasExpired(record *dump.Record) bool {
+	return record.Expiry > 0 && record.Expiry <= r.in.now()
+}
+
+// write sends every record and waits for all replies. An expired record is sent too: it deletes the key.
+func (r *restoration) write(ctx context.Context) error {
+	l, err := newLoader(ctx, r.to)
+	if err != nil {
+		return err
+	}
+	defer l.close()
+	collections := &collectionLoader{restoration: r, ctx: ctx, lanes: l}
+	defer collections.close()
+	var sent, expired int64
+	_, err = r.in.forEachRecord(ctx, func(record *dump.Record) (err error) {
+		if sent++; sent%pageKeys == 0 {
+			r.Progress(sent, r.content.records)
+		}
+		r.sent = max(r.sent, sent)
+		live := !r.hasExpired(record)
+		switch {
+		case record.Type == kv.TypeString:
+			err = l.putString(record)
+		case live:
+			live, err = collections.put(record)
+		default:
+			err = l.putCollection(record, nil)
+		}
+		if !live {
+			expired++
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	r.result.Keys, r.result.Expired = sent-expired, expired
+	return l.drain()
+}

@@ -1,0 +1,313 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/staging"
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// fileStats summarizes a file, for comparison with the store's limits.
+type fileStats struct {
+	records                      int64
+	bytes                        int64 // of keys and values that have not expired, as maxmemory counts them
+	lastDB                       int
+	longestKey                   []byte
+	largestString, largestMember sizeRecord // a member counts with the longer of its name and value
+	// largestCollection is in bytes; 0 = there is none. A collection is stored beside the key that it
+	// replaces until it is complete.
+	largestCollection int64
+}
+
+// sizeRecord is the greatest size so far, and the key that has it.
+type sizeRecord struct {
+	bytes int64
+	key   []byte
+}
+
+func (s *sizeRecord) add(key []byte, bytes int64) {
+	if bytes > s.bytes {
+		s.bytes, s.key = bytes, append(s.key[:0], key...)
+	}
+}
+
+func (s *sizeRecord) check(what string, limit int64) error {
+	if s.bytes > limit {
+		return fmt.Errorf("%s of %.60q has %d bytes, and the store's limit is %d (--max-value)", what, s.key, s.bytes, limit)
+	}
+	return nil
+}
+
+// secondsBelow separates Unix times in seconds from those in milliseconds: it is the year 5138, or 1973.
+const secondsBelow = 100_000_000_000
+
+// looksLikeSeconds reports whether an expiry is long past, but would be in the future as seconds.
+func (in *input) looksLikeSeconds(expiry int64) bool {
+	return expiry > 0 && expiry < secondsBelow && expiry*1000 > in.now()
+}
+
+// countRecord adds a record to r.content.
+func (r *restoration) countRecord(record *dump.Record) error {
+	if r.in.looksLikeSeconds(record.Expiry) {
+		return fmt.Errorf("the key %.60q expires at %d, which looks like seconds, so it would count as expired: give milliseconds", record.Key, record.Expiry)
+	}
+	c := &r.content
+	c.records++
+	c.lastDB = max(c.lastDB, record.DB)
+	bytes := record.Size
+	if record.Type == kv.TypeString {
+		c.largestString.add(record.Key, bytes)
+	} else {
+		var largest int64
+		err := record.Members(func(m *dump.Member) error {
+			bytes, largest = bytes+staging.StoredBytes(record.Type, m), max(largest, int64(len(m.Name)), int64(len(m.Value)))
+			for _, word := range m.Row {
+				largest = max(largest, int64(len(word)))
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		c.largestMember.add(record.Key, largest)
+		c.largestCollection = max(c.largestCollection, bytes)
+	}
+	if !r.hasExpired(record) {
+		c.bytes += int64(len(record.Key)) + bytes
+	}
+	if len(record.Key) > len(c.longestKey) {
+		c.longestKey = slices.Clone(record.Key)
+	}
+	return nil
+}
+
+// checkLimits fails if the store can't hold the whole file.
+func (r *restoration) checkLimits(ctx context.Context, c *conn) error {
+	has := &r.content
+	if _, err := c.do("SELECT", strconv.Itoa(has.lastDB)); hasErrorPrefix(err, noSuchDatabase) {
+		return fmt.Errorf("the file has keys in database %d, which the store does not have (--databases): %w", has.lastDB, err)
+	} else if err != nil {
+		return err
+	}
+	settings, err := c.readSettings("proto-max-bulk-len", "maxmemory", "maxmemory-policy")
+	if err != nil {
+		return err
+	}
+	maxValue, err := strconv.ParseInt(settings["proto-max-bulk-len"], 10, 64)
+	if err != nil {
+		maxValue = math.MaxInt64
+	}
+	if err := r.checkSizes(c, maxValue); err != nil {
+		return err
+	}
+	if r.batch = staging.BatchLimit(maxValue); has.largestCollection > 0 {
+		if err := c.checkCollections(); err != nil {
+			return err
+		}
+	}
+	if !r.replace {
+		if err := c.checkEmpty(); err != nil {
+			return err
+		}
+	}
+	r.memory.limit, _ = strconv.ParseInt(settings["maxmemory"], 10, 64)
+	if r.memory.limit == 0 {
+		return nil
+	}
+	return r.checkMemory(ctx, c, settings["maxmemory-policy"])
+}
+
+// checkSizes fails if a key, string or member is too long. Keys and strings may exceed the store's settings,
+// because the scripts of releases up to 0.3.0 were exempt from them. That holds for any file, since an
+// export does not show where it comes from.
+func (r *restoration) checkSizes(c *conn, maxValue int64) error {
+	has := &r.content
+	if err := has.largestMember.check("a member", maxValue); err != nil {
+		return err
+	}
+	excess := cmp.Or(c.checkKeyLength(has.longestKey), has.largestString.check("the value", maxValue))
+	if excess == nil || has.largestString.bytes > max(maxValue, kv.MaxRestoredString) {
+		return excess
+	}
+	if _, err := c.do("DS", "ANYSIZE"); err != nil {
+		return fmt.Errorf("%w, and DS ANYSIZE failed: %w", excess, err)
+	}
+	if err := c.checkKeyLength(has.longestKey); err != nil {
+		return err
+	}
+	r.to.anySize = true
+	r.Note(fmt.Sprintf("%v. The limit does not apply to a restore, but still applies to the writes of clients", excess))
+	return nil
+}
+
+// checkKeyLength fails if the store refuses to create the key. Renaming a key to itself has no effect.
+func (c *conn) checkKeyLength(key []byte) error {
+	_, err := c.do("RENAMENX", string(key), string(key))
+	if hasErrorPrefix(err, "ERR key of") || hasErrorPrefix(err, "NOPERM") && !strings.Contains(err.Error(), "renamenx") {
+		return fmt.Errorf("the file has the key %.60q: %w", key, err)
+	} else if hasErrorPrefix(err, "ERR") || hasErrorPrefix(err, "NOPERM") { // the restore itself does not need the command
+		return nil
+	}
+	return err
+}
+
+// checkCollections fails if the store has only strings, or if the user may not use transactions.
+func (c *conn) checkCollections() error {
+	for _, words := range [][]string{{"LLEN", "k"}, {"WATCH", "k"}, {"MULTI"}, {"EXEC"}} {
+		switch _, err := c.do(words...); {
+		case hasErrorPrefix(err, "ERR unknown command"):
+			return errors.New("the file has keys that are not strings, and this store has only strings: upgrade it, or skip them with --strings-only")
+		case hasErrorPrefix(err, "NOPERM"):
+			return fmt.Errorf("the file has keys that are not strings, for which the user needs +@read and +@transaction: %w", err)
+		case err != nil && !hasErrorPrefix(err, "WRONGTYPE"):
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *conn) readSettings(names ...string) (map[string]string, error) {
+	reply, err := c.do(append([]string{"CONFIG", "GET"}, names...)...)
+	settings := map[string]string{}
+	for ; len(reply) >= 2; reply = reply[2:] {
+		settings[string(reply[0])] = string(reply[1])
+	}
+	return settings, err
+}
+
+// checkEmpty fails if the store has keys.
+func (c *conn) checkEmpty() error {
+	for db := 0; ; db++ {
+		if _, err := c.do("SELECT", strconv.Itoa(db)); hasErrorPrefix(err, noSuchDatabase) && db > 0 {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		key, err := c.do("RANDOMKEY")
+		if err != nil {
+			return err
+		}
+		if len(key) > 0 && key[0] != nil {
+			return fmt.Errorf("the store has keys already, such as %.60q in database %d. --replace overwrites those that are in the file; FLUSHALL empties the store", key[0], db)
+		}
+	}
+}
+
+// memoryStats is the store's maxmemory accounting.
+type memoryStats struct {
+	limit, used int64 // bytes
+	evicted     int64 // keys
+}
+
+// memoryLag is more than the time by which INFO lags behind the writes: a heartbeat, then a round of
+// eviction.
+const memoryLag = time.Second
+
+// awaitMemory polls INFO until done accepts it, or the wait is over.
+func (c *conn) awaitMemory(ctx context.Context, wait time.Duration, done func(memoryStats) bool) (m memoryStats, err error) {
+	for end := time.Now().Add(wait); ; {
+		reply, err := c.do("INFO", "memory", "stats")
+		if err != nil {
+			return m, err
+		}
+		for line := range strings.Lines(string(slices.Concat(reply...))) {
+			_, _ = fmt.Sscanf(line, "used_memory:%d", &m.used)
+			_, _ = fmt.Sscanf(line, "evicted_keys:%d", &m.evicted)
+		}
+		if done(m) || !time.Now().Before(end) {
+			return m, nil
+		}
+		if err := sleep(ctx, memoryLag/10); err != nil {
+			return m, err
+		}
+	}
+}
+
+// checkMemory fails if the file does not fit into maxmemory. With an allkeys eviction policy only the file
+// must fit; with any other, the keys that remain must fit as well.
+func (r *restoration) checkMemory(ctx context.Context, c *conn, policy string) error {
+	need, limit := r.content.bytes, r.memory.limit
+	if need > limit {
+		return fmt.Errorf("the file has %d bytes of keys and values, and maxmemory is %d: raise it", need, limit)
+	}
+	fits := func(m memoryStats) bool { return m.used+need <= limit }
+	m, err := c.awaitMemory(ctx, memoryLag, fits) // a FLUSHALL may not show yet
+	r.memory.evicted = m.evicted
+	if err != nil || !r.replace || fits(m) {
+		return err
+	}
+	freed, err := r.measureOverwritten(ctx, c)
+	m.used -= max(0, freed-r.content.largestCollection)
+	if r.evicts = !fits(m); err == nil && r.evicts && !strings.HasPrefix(policy, "allkeys") {
+		return fmt.Errorf("the file has %d bytes of keys and values, the store's other keys use %d, and maxmemory is %d: raise it", need, m.used, limit)
+	}
+	return err
+}
+
+// measureOverwritten returns how many bytes the store holds under the keys of the file.
+func (r *restoration) measureOverwritten(ctx context.Context, c *conn) (bytes int64, err error) {
+	var keyBytes []int // for each key whose replies are due; -1 for a SELECT
+	collect := func() error {
+		if err := c.flush(); err != nil {
+			return err
+		}
+		for _, key := range keyBytes {
+			value, err := c.readHeader()
+			if isCollection := hasErrorPrefix(err, "WRONGTYPE"); key >= 0 && (err == nil || isCollection) {
+				var usage replyHeader
+				if usage, err = c.readHeader(); isCollection {
+					value = usage
+				}
+			}
+			if err != nil {
+				return err
+			}
+			if key >= 0 && value.n > 0 {
+				bytes += int64(key) + value.n
+			}
+		}
+		keyBytes = keyBytes[:0]
+		return nil
+	}
+	db := -1
+	_, err = r.in.forEachRecord(ctx, func(record *dump.Record) error {
+		if record.DB != db {
+			db = record.DB
+			c.send("SELECT", strconv.Itoa(db))
+			keyBytes = append(keyBytes, -1)
+		}
+		c.send("STRLEN", string(record.Key))
+		c.send("MEMORY", "USAGE", string(record.Key))
+		if keyBytes = append(keyBytes, len(record.Key)); len(keyBytes) < pageKeys {
+			return nil
+		}
+		return collect()
+	})
+	if err == nil {
+		err = collect()
+	}
+	return bytes, err
+}
+
+// countEvictions sets r.result.Evicted, once the store is back within maxmemory.
+func (r *restoration) countEvictions(ctx context.Context, c *conn) error {
+	if r.evicts {
+		if err := sleep(ctx, memoryLag); err != nil {
+			return err
+		}
+	}
+	m, err := c.awaitMemory(ctx, 10*memoryLag, func(m memoryStats) bool {
+		return m.used <= r.memory.limit && (!r.evicts || m.evicted != r.memory.evicted)
+	})
+	r.result.Evicted = max(0, m.evicted-r.memory.evicted) // a new leader counts from 0
+	return err
+}

@@ -1,0 +1,111 @@
+package transfer_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"sync"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+	"go.uber.org/goleak"
+
+	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/transfer"
+	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func quiet() transfer.Options {
+	return transfer.Options{Fast: true, Progress: func(int64, int64) {}, Note: func(string) {}}
+}
+
+func addressOf(c *embedtest.Cluster) transfer.Address {
+	return transfer.Address{Host: c.Router().ClientsAddr()}
+}
+
+func connect(t *testing.T, c *embedtest.Cluster) *redis.Client {
+	db := redis.NewClient(&redis.Options{Addr: c.Router().ClientsAddr(), MaxRetries: -1})
+	t.Cleanup(func() { db.Close() })
+	return db
+}
+
+// readBackup returns the values of a file, keyed by database and key.
+func readBackup(t *testing.T, path string) map[string]string {
+	t.Helper()
+	f, err := os.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	all := map[string]string{}
+	from, err := dump.Open(f)
+	for err == nil {
+		var r *dump.Record
+		if r, err = from.Next(); err != nil {
+			break
+		}
+		value := []byte(r.Type.String())
+		if r.Value != nil {
+			value, _ = io.ReadAll(r.Value)
+		}
+		name := fmt.Sprint(r.DB, " ", string(r.Key))
+		if _, twice := all[name]; twice {
+			t.Errorf("%s is in the file twice", name)
+		}
+		all[name] = string(value)
+	}
+	if err != io.EOF {
+		t.Fatal(err)
+	}
+	return all
+}
+
+// TestPointInTime takes backups while clients transfer money. The total must be right in each file.
+func TestPointInTime(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(8)) // gives the router two event loops
+	c := embedtest.New(t, embed.RouterConfig{})
+	addr := c.Router().ClientsAddr()
+	if err := testbed.OpenAccounts(t.Context(), addr); err != nil {
+		t.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	var clients sync.WaitGroup
+	for seed := range 8 {
+		clients.Go(func() { testbed.MoveMoney(ctx, addr, seed) })
+	}
+	path := filepath.Join(t.TempDir(), "b.rdb")
+	for range 3 {
+		res, err := transfer.Backup(t.Context(), addressOf(c), path, quiet())
+		if err != nil {
+			t.Error(err)
+			break
+		}
+		if err := testbed.CheckBackup(path); err != nil {
+			t.Error(err)
+		}
+		t.Logf("%d keys, held for %v", res.Keys, res.Held)
+	}
+	stop()
+	clients.Wait()
+
+	theirs := redis.NewClient(&redis.Options{Network: "unix", Addr: difftest.StartRedis(t, "--dir", filepath.Dir(path), "--dbfilename", "b.rdb")})
+	defer theirs.Close()
+	file := readBackup(t, path)
+	for name, value := range readAllKeys(t, theirs) {
+		if value != file[name]+" -1ns" {
+			t.Errorf("a redis-server that started on the file has %s of %s, not %s", value, name, file[name])
+		}
+		delete(file, name)
+	}
+	if len(file) > 0 {
+		t.Errorf("a redis-server that started on the file lacks %v", file)
+	}
+}

@@ -1,0 +1,60 @@
+package transfer
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/kv/rdb"
+)
+
+// With more overrides than fit into memory, each key is still written once, with its last value.
+func TestManyChanges(t *testing.T) {
+	s, err := newSpool(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.close()
+	const keys = 10_000
+	s.maxInMemory = keys
+	read := func(round string, i int, fromScan bool) {
+		r := &dump.Record{DB: i % 3, Key: fmt.Append(nil, i), Size: int64(len(round)), Value: strings.NewReader(round)}
+		if err := s.put(r, fromScan); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for i := range keys {
+		read("first", i, true)
+	}
+	for i := range 2 * keys { // delete each key twice
+		i %= keys
+		if err := s.putDeleted(i%3, fmt.Append(nil, i)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for i := 0; i < keys; i += 2 {
+		read("next", i, false)
+		read("last", i, false)
+	}
+	var file bytes.Buffer
+	to := dump.NewRDB(&file, rdb.Redis50, "")
+	if n, err := s.copyTo(to); n != keys/2 || err != nil {
+		t.Fatal(n, err)
+	}
+	_ = to.Close()
+	seen := map[string]bool{}
+	_, _, err = forEachRecord(t.Context(), &file, func(r *dump.Record) error {
+		value, err := io.ReadAll(r.Value)
+		if string(value) != "last" || seen[string(r.Key)] {
+			return fmt.Errorf("%s is %s", r.Key, value)
+		}
+		seen[string(r.Key)] = true
+		return err
+	})
+	if err != nil || len(seen) != keys/2 {
+		t.Error(len(seen), err)
+	}
+}

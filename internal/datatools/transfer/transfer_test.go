@@ -1,0 +1,357 @@
+package transfer_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/transfer"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/rdb"
+	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+func backup(t *testing.T, a transfer.Address) map[string]string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "b.rdb.zst")
+	if _, err := transfer.Backup(t.Context(), a, path, quiet()); err != nil {
+		t.Fatal(err)
+	}
+	return readBackup(t, path)
+}
+
+// TestToAnotherStore restores several databases, unusual keys and a value larger than any buffer to a store
+// with a different number of servers.
+func TestToAnotherStore(t *testing.T) {
+	from := embedtest.New(t, embed.RouterConfig{})
+	db := connect(t, from).Conn()
+	defer db.Close()
+	ctx := t.Context()
+	for n, key := range []string{"", "a", "a b\r\n\x00\xff", strings.Repeat("k", 60_000), "large"} {
+		value := strings.Repeat("v", n)
+		if key == "large" {
+			value = strings.Repeat("0123456789", 400_000)
+		}
+		db.Select(ctx, n*3)
+		if err := db.Set(ctx, key, value, time.Duration(n)*time.Hour).Err(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	path := filepath.Join(t.TempDir(), "b.rdb.gz")
+	if res, err := transfer.Backup(ctx, addressOf(from), path, quiet()); err != nil || res.Keys != 5 {
+		t.Fatal(res, err)
+	}
+	to := embedtest.New(t, embed.RouterConfig{NumberOfServers: 5})
+	if n, err := transfer.Restore(ctx, addressOf(to), path, false, quiet()); err != nil || n.Keys != 5 {
+		t.Fatal(n, err)
+	}
+	if was, is := readBackup(t, path), backup(t, addressOf(to)); !maps.Equal(was, is) {
+		t.Errorf("restored %d of %d keys", len(is), len(was))
+	}
+}
+
+// Nothing is restored from a file that is corrupt or exceeds a limit.
+func TestRefusals(t *testing.T) {
+	c := embedtest.New(t, embed.RouterConfig{Databases: 4, MaxValue: 1000})
+	dir := t.TempDir()
+	file := func(text string) string {
+		path := filepath.Join(dir, "f")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	var whole bytes.Buffer
+	w := dump.NewRDB(&whole, rdb.Redis50, "")
+	if err := w.Write(&dump.Record{Key: []byte("k"), Size: 1, Value: strings.NewReader("v")}); err != nil {
+		t.Fatal(err)
+	}
+	_ = w.Close()
+	torn := whole.String()[:whole.Len()-9]
+	for _, r := range []struct{ text, want string }{
+		{torn, "it is truncated"},
+		{torn + "\xff12345678", "its checksum does not match"},
+		{"hello\n", "it is neither"},
+		{"REDIS0003\x07\x01x\x00\x00\xff", "it has keys of types that the store does not support (module's value: 1): --skip-unsupported"},
+		{"REDIS0003\x00\x01a\x01b\x0b\x01s\x02ab\xff", "the packed encoding of a set is corrupt"},
+		{`{"key":"h","type":"hash","value":[["f","v",4000000000]]}`, `the field "f" of the hash "h" expires at 4000000000, which looks like seconds`},
+		{`{"key":"long","type":"set","value":["` + strings.Repeat("v", 1001) + `"]}`, `a member of "long" has 1001 bytes`},
+		{`{"key":"a","value":"b"}` + "\n" + `{"db":4,"key":"a","value":"b"}`, "the file has keys in database 4, which the store does not have"},
+		{`{"key":"` + strings.Repeat("k", kv.MaxKey+1) + `","value":"b"}`, `the file has the key "kkk`},
+		{`{"key":"long","value":"` + strings.Repeat("v", kv.MaxRestoredString+1) + `"}`, `the value of "long" has 33554433 bytes, and the store's limit is 1000 (--max-value)`},
+	} {
+		if _, err := transfer.Restore(t.Context(), addressOf(c), file(r.text), false, quiet()); err == nil || !strings.Contains(err.Error(), r.want) || !strings.Contains(err.Error(), "Nothing was restored") {
+			t.Errorf("%.50q: %v, want %s", r.text, err, r.want)
+		}
+	}
+	if n := len(backup(t, addressOf(c))); n != 0 {
+		t.Errorf("%d keys were restored", n)
+	}
+	one := file(`{"key":"a","value":"b"}`)
+	if _, err := transfer.Restore(t.Context(), addressOf(c), one, false, quiet()); err != nil {
+		t.Error(err)
+	}
+	if _, err := transfer.Restore(t.Context(), addressOf(c), one, false, quiet()); err == nil || !strings.Contains(err.Error(), `the store has keys already, such as "a" in database 0`) {
+		t.Error(err)
+	}
+	if _, err := transfer.Restore(t.Context(), addressOf(c), one, true, quiet()); err != nil {
+		t.Error(err)
+	}
+}
+
+// A backup restarts when a database is flushed, and contains nothing from before the flush.
+func TestFlushDuringBackup(t *testing.T) {
+	c := embedtest.New(t, embed.RouterConfig{})
+	db := connect(t, c)
+	fill(t, db, 2000, "old")
+	o, restarts := quiet(), 0
+	var once sync.Once
+	o.Progress = func(int64, int64) {
+		once.Do(func() {
+			if err := db.FlushAll(t.Context()).Err(); err != nil {
+				t.Error(err)
+			}
+			fill(t, db, 10, "new")
+		})
+	}
+	o.Note = func(string) { restarts++ }
+	path := filepath.Join(t.TempDir(), "b.rdb")
+	if _, err := transfer.Backup(t.Context(), addressOf(c), path, o); err != nil {
+		t.Fatal(err)
+	}
+	if all := readBackup(t, path); len(all) != 10 || all["0 k1"] != "new" || restarts != 1 {
+		t.Errorf("the backup has %d keys, and restarted %d times", len(all), restarts)
+	}
+}
+
+func fill(t *testing.T, db *redis.Client, keys int, value string) {
+	t.Helper()
+	_, err := db.Pipelined(t.Context(), func(p redis.Pipeliner) error {
+		for i := range keys {
+			p.Set(t.Context(), fmt.Sprint("k", i), value, 0)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Clients write large values to a full store, causing evictions. A backup still completes, with no torn
+// values.
+func TestUnderPressure(t *testing.T) {
+	c := embedtest.New(t, embed.RouterConfig{})
+	db := connect(t, c)
+	for name, value := range map[string]string{"maxmemory": "5mb", "maxmemory-policy": "allkeys-lru"} {
+		if err := db.ConfigSet(t.Context(), name, value).Err(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	var clients sync.WaitGroup
+	for seed := range 4 {
+		clients.Go(func() {
+			rng := rand.New(rand.NewPCG(uint64(seed), 0))
+			for ctx.Err() == nil {
+				_ = db.Set(ctx, fmt.Sprint(rng.IntN(1000)), strings.Repeat(fmt.Sprint(rng.IntN(10)), 1<<rng.IntN(19)), 0).Err()
+			}
+		})
+	}
+	c.AwaitCount("evicted_keys", 1)
+	for range 2 {
+		all := backup(t, addressOf(c))
+		for name, value := range all {
+			if strings.Trim(value, value[:1]) != "" || len(value)&(len(value)-1) != 0 {
+				t.Errorf("%s has %d bytes of two values", name, len(value))
+			}
+		}
+	}
+	stop()
+	clients.Wait()
+}
+
+// A backup fails if keys are unreadable, and keeps the old file.
+func TestWithoutServers(t *testing.T) {
+	c := embedtest.New(t, embed.RouterConfig{})
+	fill(t, connect(t, c), 10, "v")
+	path := filepath.Join(t.TempDir(), "b.rdb")
+	if _, err := transfer.Backup(t.Context(), addressOf(c), path, quiet()); err != nil {
+		t.Fatal(err)
+	}
+	c.KillServer(0, 1)
+	if _, err := transfer.Backup(t.Context(), addressOf(c), path, quiet()); err == nil || !strings.Contains(err.Error(), "NOSERVER") {
+		t.Error(err)
+	}
+	if n := len(readBackup(t, path)); n != 10 {
+		t.Errorf("the old file has %d keys", n)
+	}
+	if left, _ := filepath.Glob(filepath.Join(filepath.Dir(path), "*")); len(left) != 1 {
+		t.Errorf("files left: %q", left)
+	}
+}
+
+// A backup of a Redis fails with an error that names the right tool.
+func TestBackupOfRedis(t *testing.T) {
+	from := transfer.Address{Host: difftest.StartRedis(t)}
+	if _, err := transfer.Backup(t.Context(), from, filepath.Join(t.TempDir(), "b.rdb"), quiet()); err == nil || !strings.Contains(err.Error(), "redis-cli --rdb") {
+		t.Errorf("a backup of a Redis: %v", err)
+	}
+}
+
+// TestAppendOnlyFiles imports the append-only files of Redis 7 by the procedure that the error message
+// describes.
+func TestAppendOnlyFiles(t *testing.T) {
+	cli := difftest.Need(t, "redis-cli", "redis-tools")
+	socket := difftest.StartRedis(t, "--appendonly", "yes", "--aof-timestamp-enabled", "yes")
+	old := redis.NewClient(&redis.Options{Network: "unix", Addr: socket})
+	defer old.Close()
+	fill(t, old, 1000, "old")
+	if err := old.BgRewriteAOF(t.Context()).Err(); err != nil {
+		t.Fatal(err)
+	}
+	for strings.Contains(old.Info(t.Context(), "persistence").Val(), "aof_rewrite_in_progress:1") {
+		runtime.Gosched()
+	}
+	mutateRandomly(old.Conn(), 1)
+	was := readAllKeys(t, old)
+	_ = old.ShutdownSave(t.Context())
+
+	c := embedtest.New(t, embed.RouterConfig{})
+	folder := filepath.Join(filepath.Dir(socket), "appendonlydir")
+	for _, name := range []string{"", "*.manifest", "*.incr.aof"} {
+		file, _ := filepath.Glob(filepath.Join(folder, name))
+		if _, err := transfer.Restore(t.Context(), addressOf(c), file[len(file)-1], false, quiet()); err == nil || !strings.Contains(err.Error(), "redis-cli --pipe") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	base, _ := filepath.Glob(filepath.Join(folder, "*.base.rdb"))
+	if _, err := transfer.Restore(t.Context(), addressOf(c), base[0], false, quiet()); err != nil {
+		t.Fatal(err)
+	}
+	changes, _ := filepath.Glob(filepath.Join(folder, "*.incr.aof"))
+	host, port, _ := net.SplitHostPort(addressOf(c).Host)
+	// Redis writes a timestamp line each second. It is not a command, so it only causes a harmless error.
+	out, err := exec.Command("sh", "-c", `printf '#TS:1\r\n' | cat - "$3" | "$0" -h "$1" -p "$2" --pipe`, cli, host, port, changes[0]).CombinedOutput()
+	onlyTimes := strings.Contains(string(out), fmt.Sprintf("errors: %d,", strings.Count(string(out), "unknown command '#TS:")))
+	if is := readAllKeys(t, connect(t, c)); !onlyTimes || !maps.Equal(was, is) {
+		t.Errorf("Redis has %d keys, the store %d, %v: %s", len(was), len(is), err, out)
+	}
+}
+
+// readAllKeys returns all keys of the first 16 databases, with their values and expiry times.
+func readAllKeys(t *testing.T, db *redis.Client) map[string]string {
+	t.Helper()
+	all := map[string]string{}
+	conn := db.Conn()
+	defer conn.Close()
+	defer conn.Select(t.Context(), 0) // the connection returns to the pool
+	for n := range 16 {
+		if err := conn.Select(t.Context(), n).Err(); err != nil {
+			t.Fatal(err)
+		}
+		for keys := conn.Scan(t.Context(), 0, "", 1000).Iterator(); keys.Next(t.Context()); {
+			key := keys.Val()
+			value, err := testbed.ReadValue(t.Context(), conn, key)
+			if err == nil && strings.HasPrefix(value, "stream") {
+				value, err = readStream(t.Context(), conn, key)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			all[fmt.Sprint(n, " ", key)] = fmt.Sprint(value, " ", conn.PExpireTime(t.Context(), key).Val())
+		}
+	}
+	for _, library := range conn.FunctionList(t.Context(), redis.FunctionListQuery{WithCode: true}).Val() {
+		all["library "+library.Name] = library.Code
+	}
+	return all
+}
+
+// readStream returns all that every format keeps of a stream.
+func readStream(ctx context.Context, db *redis.Conn, key string) (string, error) {
+	s, err := db.XInfoStreamFull(ctx, key, 1<<30).Result()
+	if err != nil {
+		return "", err
+	}
+	for i := range s.Groups {
+		s.Groups[i].Lag = 0 // its estimate depends on the version
+		for j := range s.Groups[i].Consumers {
+			c := &s.Groups[i].Consumers[j]
+			c.SeenTime, c.ActiveTime = time.Time{}, time.Time{}
+		}
+	}
+	entries, err := db.Do(ctx, "XRANGE", key, "-", "+").Result() // keeps the order of the fields
+	return fmt.Sprint(s.LastGeneratedID, " ", s.MaxDeletedEntryID, " ", s.EntriesAdded, s.Groups, entries), err
+}
+
+// mutateRandomly changes string keys with a random mix of commands.
+func mutateRandomly(db *redis.Conn, seed int) {
+	defer db.Close()
+	ctx := context.Background()
+	rng := rand.New(rand.NewPCG(uint64(seed), 0))
+	for i := range 3000 {
+		key, other := fmt.Sprint("k", rng.IntN(6000)), fmt.Sprint("k", rng.IntN(6000))
+		switch rng.IntN(7) {
+		case 0:
+			db.Del(ctx, key)
+		case 1:
+			db.Append(ctx, key, "x")
+		case 2:
+			db.Rename(ctx, key, other)
+		case 3:
+			db.Select(ctx, rng.IntN(3))
+		case 4:
+			db.Move(ctx, key, rng.IntN(3))
+		case 5:
+			db.PExpire(ctx, key, time.Duration(rng.IntN(2))*time.Hour)
+		default:
+			db.Set(ctx, key, i, 0)
+		}
+	}
+}
+
+// TestOtherTypes reads a Redis dump with every type to its end.
+func TestOtherTypes(t *testing.T) {
+	socket := difftest.StartRedis(t)
+	db := redis.NewClient(&redis.Options{Network: "unix", Addr: socket})
+	defer db.Close()
+	for _, line := range []string{
+		"SET k v", "RPUSH l 1 a", "SADD s 1 2", "SADD s2 a b", "ZADD z 1.5 a", "HSET h a b", "XADD x 1-1 a b", "XGROUP CREATE x g 0 ENTRIESREAD 1",
+		"XREADGROUP GROUP g c STREAMS x >", "CONFIG SET list-max-listpack-size 1", "CONFIG SET hash-max-listpack-entries 1", "CONFIG SET zset-max-listpack-entries 0",
+		"RPUSH l2 " + strings.Repeat("long", 5000) + " b", "HSET h2 a b c d", "ZADD z2 1 a inf b", "FUNCTION LOAD #!lua\u00a0name=f\nredis.register_function('f',function()\u00a0return\u00a01\u00a0end)", "SAVE",
+	} {
+		var words []any
+		for _, w := range strings.Split(line, " ") {
+			words = append(words, strings.ReplaceAll(w, "\u00a0", " "))
+		}
+		if err := db.Do(t.Context(), words...).Err(); err != nil {
+			t.Fatalf("%.40s: %v", line, err)
+		}
+	}
+	c := embedtest.New(t, embed.RouterConfig{})
+	o := quiet()
+	o.StringsOnly = true
+	var parts string
+	o.Note = func(text string) { parts += text }
+	n, err := transfer.Restore(t.Context(), addressOf(c), filepath.Join(filepath.Dir(socket), "dump.rdb"), false, o)
+	if want := "it has keys that are not strings (hash: 2, list: 2, set: 2, sorted set: 2, stream: 1), which are skipped"; n.Keys != 1 || n.Functions != 1 || err != nil || !strings.HasPrefix(parts, want) || !strings.Contains(parts, "function") {
+		t.Errorf("%+v: %v, %s", n, err, parts)
+	}
+}

@@ -52,6 +52,7 @@ var (
 	ruleSynced         = Rule{"reads", "a server returns a record only once it is synced"}
 	ruleCorrupt        = Rule{"reads", "a corrupt record is neither treated as absent nor acknowledged, and its version still counts"}
 	ruleKeyLock        = Rule{"reads", "a read-modify-write has exclusive access to its key"}
+	ruleWatch          = Rule{"reads", "every write of a watched key aborts the watcher's transaction"}
 	ruleLockOrder      = Rule{"reads", "a transaction waits only for older ones"}
 	rulePipeline       = Rule{"reads", "the requests of a pipeline take effect in order"}
 	ruleReadStart      = Rule{"reads", "a read is evaluated against the hints that existed when it began"}
@@ -115,6 +116,7 @@ var (
 	ruleYoungPages     = Rule{Collections, "the page collector spares the pages of a checkpoint in progress, and all later ones"}
 	ruleSwapSilent     = Rule{Collections, "a root swap does not count as a write for WATCH"}
 	rulePagesPass      = Rule{Collections, "page requests proceed while a partition is blocked for a move"}
+	ruleWakeup         = Rule{Collections, "every change of a key is reported to its blocked clients"}
 	ruleLongRun        = Rule{Collections, "a long-running transaction reruns after a flush, or a write to a watched key"}
 	rulePins           = Rule{Collections, "a snapshot's pages stay until the snapshot is released"}
 	ruleEvictedFree    = Rule{Collections, "eviction counts an evicted tree as free at once"}

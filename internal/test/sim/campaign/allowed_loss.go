@@ -21,7 +21,6 @@ type lossAllowance struct {
 	*env
 	calls      *callLog
 	model      *replicaModel
-	multiKey   *multiKeyWorkload
 	durability *durabilityChecker
 
 	survivors       map[int]kv.Head      // newest surviving record, by key whose newest record was lost
@@ -30,11 +29,10 @@ type lossAllowance struct {
 }
 
 func newLossAllowance(
-	e *env, calls *callLog, model *replicaModel, multiKey *multiKeyWorkload,
-	durability *durabilityChecker,
+	e *env, calls *callLog, model *replicaModel, durability *durabilityChecker,
 ) *lossAllowance {
 	return &lossAllowance{
-		env: e, calls: calls, model: model, multiKey: multiKey, durability: durability,
+		env: e, calls: calls, model: model, durability: durability,
 		survivors:       map[int]kv.Head{},
 		lossyPartitions: map[dbPartition]bool{},
 	}
@@ -43,7 +41,6 @@ func newLossAllowance(
 // allowLoss calls change to replace the volume of a stopped router, and records the keys whose newest
 // record was only on the old volume.
 func (la *lossAllowance) allowLoss(change func()) {
-	la.multiKey.uncheckable = true
 	had := make([]kv.Head, len(la.p.Keys))
 	for i := range la.p.Keys {
 		had[i] = la.model.newestDurable(&la.p.Keys[i])

@@ -13,7 +13,7 @@ type invariantChecker struct {
 	calls      *callLog
 	liveness   *livenessChecker
 	expiry     *expiryChecker
-	multiKey   *multiKeyWorkload
+	workload   *collectionWorkload
 	durability *durabilityChecker
 
 	uncollapsed        collapseTracker
@@ -27,10 +27,10 @@ type invariantChecker struct {
 
 func newInvariantChecker(
 	e *env, calls *callLog, liveness *livenessChecker, expiry *expiryChecker,
-	multiKey *multiKeyWorkload, durability *durabilityChecker,
+	workload *collectionWorkload, durability *durabilityChecker,
 ) *invariantChecker {
 	return &invariantChecker{
-		env: e, calls: calls, liveness: liveness, expiry: expiry, multiKey: multiKey, durability: durability,
+		env: e, calls: calls, liveness: liveness, expiry: expiry, workload: workload, durability: durability,
 		sweeps: map[int]*sweepLog{},
 	}
 }
@@ -126,7 +126,11 @@ func (ic *invariantChecker) checkBufferCap() {
 // inFlightBytes returns the size of all pending writes. A write sent before the last server disconnected
 // may be buffered much later, once the router knows whether it needs a new version.
 func (ic *invariantChecker) inFlightBytes() (bytes int64) {
-	bytes = int64(len(ic.multiKey.pending)) * multiKeyCount * (entryOverhead + 100) // an estimate per key
+	for _, c := range ic.workload.pending {
+		if c.Statements[0].OnStrings() {
+			bytes += commonStrings * (entryOverhead + 100) // an estimate per key
+		}
+	}
 	for _, c := range ic.calls.pending {
 		if len(c.In.Value) > 0 {
 			bytes += int64(len(c.In.Key)+len(c.In.Value)) + entryOverhead

@@ -30,7 +30,7 @@ type treeHolder struct {
 
 // checkNamedPages checks the keys of the latest history. Call it after every step.
 func (pc *pageChecker) checkNamedPages() {
-	if n := len(pc.workload.histories); n > 0 && pc.journalIsCurrent() {
+	if n := len(pc.workload.histories); n > 0 && pc.p.Collections && pc.journalIsCurrent() {
 		pc.visitNamed(pc.workload.histories[n-1], nil)
 	}
 }
@@ -209,7 +209,7 @@ func (pc *pageChecker) checkCollections(hl *healer) {
 	for client := range cw.clients {
 		cw.closeConnection(client)
 	}
-	if hl.awaitConvergence(); pc.out.Failure == nil {
+	if hl.awaitConvergence(); pc.out.Failure == nil && pc.p.Collections {
 		pc.checkNoGarbage(hl)
 	}
 }

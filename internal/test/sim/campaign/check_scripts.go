@@ -11,14 +11,14 @@ import (
 )
 
 // scriptChecker kills scripts, and checks that the limits of scripts and transactions refuse a request only
-// for a valid reason. The workloads' oracles check that such a request has no effect.
+// for a valid reason. The workload's oracle checks that such a request has no effect.
 type scriptChecker struct {
 	*env
 	requests []*trackedRequest // those without a reply
 	kills    map[uint64]bool   // by tag: whether the kill must find a script
 }
 
-// trackedRequest is a request of the collection or the multi-key workload.
+// trackedRequest is a request of the collection workload.
 type trackedRequest struct {
 	tag         uint64
 	router      *sim.Router

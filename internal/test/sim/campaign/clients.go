@@ -22,10 +22,9 @@ type clientWorkload struct {
 	model    *replicaModel
 	liveness *livenessChecker
 	expiry   *expiryChecker
-	multiKey *multiKeyWorkload
 	scripts  *scriptChecker
 
-	collections *collectionWorkload // nil in a run without them
+	collections *collectionWorkload
 
 	connIDs  []step.ConnID // by client; the last one sends the flushes
 	lastConn uint64
@@ -34,10 +33,10 @@ type clientWorkload struct {
 
 func newClientWorkload(
 	e *env, calls *callLog, model *replicaModel, liveness *livenessChecker, expiry *expiryChecker,
-	multiKey *multiKeyWorkload, scripts *scriptChecker,
+	collections *collectionWorkload, scripts *scriptChecker,
 ) *clientWorkload {
 	return &clientWorkload{
-		env: e, calls: calls, model: model, liveness: liveness, expiry: expiry, multiKey: multiKey, scripts: scripts,
+		env: e, calls: calls, model: model, liveness: liveness, expiry: expiry, collections: collections, scripts: scripts,
 		connIDs: make([]step.ConnID, e.p.Clients+1),
 	}
 }
@@ -128,7 +127,7 @@ func (cw *clientWorkload) beginCall(call *oracle.Call) *oracle.Call {
 
 // handleReply completes the pending call that a reply belongs to, and checks the reply.
 func (cw *clientWorkload) handleReply(rp step.Reply, b []byte) {
-	if cw.scripts.handleReply(&rp) || cw.multiKey.handleReply(&rp, b) || cw.collections != nil && cw.collections.handleReply(&rp, b) {
+	if cw.scripts.handleReply(&rp) || cw.collections.handleReply(&rp, b) {
 		return
 	}
 	c := cw.calls.pending[rp.Tag]
@@ -271,5 +270,4 @@ func (cw *clientWorkload) onCoreEnd() {
 			cw.calls.orphanCall(c)
 		}
 	}
-	cw.multiKey.orphanAt(rt)
 }

@@ -12,9 +12,11 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
-// collectionWorkload runs commands on all types of collections: alone, in pipelines, in
-// transactions and in scripts. It starts a new history, in other databases, when the current one becomes
-// expensive to check, or when a fault may have destroyed one of its keys.
+// collectionWorkload runs commands on strings and, in runs with collections, on all other types: alone, in
+// pipelines, in transactions and in scripts.
+//
+// It starts a new history, in other databases, when the current one becomes expensive to check, or when a
+// fault may have destroyed one of its keys.
 type collectionWorkload struct {
 	*env
 	model   *replicaModel
@@ -30,6 +32,7 @@ type collectionWorkload struct {
 	occupied  [collectionDatabases]reqtable.PartitionSet // the partitions of the keys that are used
 	focused   bool                                       // see focusOnScripts
 	focus     programPart
+	swaps     bool // the run has frequent SWAPDB
 	draining  bool // the clients read their snapshots without pauses
 }
 
@@ -41,6 +44,7 @@ type collectionHistory struct {
 	used     oracle.KeySet // the stored keys that calls may have named
 	usedKeys []Key         // the same
 	swapped  bool          // SWAPDB was sent
+	filled   int           // keys that have got their first members
 	unknowns int           // writes of unknown outcome
 
 	cut       bool // a fault may have undone an acknowledged write, so later calls are not checked
@@ -53,6 +57,7 @@ type collectionCall struct {
 	form     requestForm
 	history  *collectionHistory
 	tag      uint64
+	deadline int64         // before which a blocking command must not time out, in milliseconds
 	snapshot *snapshotRead // nil unless the reply is a snapshot
 	reply    string        // why it has no answer
 	lost     bool          // it needed a page that is lost
@@ -68,6 +73,8 @@ type collectionClient struct {
 
 const (
 	collectionStepOneIn = 3   // one step in this many is followed by calls
+	stringStepOneIn     = 12  // the same, on strings only
+	swapsOneIn          = 5   // one run in this many has frequent SWAPDB
 	collectionCalls     = 120 // calls that end a history
 	collectionUnknowns  = 4   // writes of unknown outcome that end a history
 	maxUncertainWrites  = 6   // writes of a history that are pending or of unknown outcome
@@ -78,7 +85,8 @@ const (
 func newCollectionWorkload(e *env, model *replicaModel, scripts *scriptChecker) *collectionWorkload {
 	return &collectionWorkload{
 		env: e, model: model, scripts: scripts, abandoned: map[uint64]bool{}, lastConn: firstCollectionConn,
-		unchecked: map[uint64]func(*step.Reply){}, generator: collectionGenerator{rng: e.p.stream(0xc013)},
+		unchecked: map[uint64]func(*step.Reply){}, swaps: e.p.stream(79).IntN(swapsOneIn) == 0,
+		generator: collectionGenerator{rng: e.p.stream(0xc013), onlyStrings: !e.p.Collections},
 	}
 }
 
@@ -90,11 +98,11 @@ func (cw *collectionWorkload) currentHistory() *collectionHistory {
 			return h
 		}
 	}
-	if n == maxCollectionHistories {
+	if int(collectionDB)+2*n == int(cw.p.Config.Geometry.Databases) {
 		return nil
 	}
 	h := &collectionHistory{db: collectionDB + kv.DB(2*n)}
-	h.keys = historyKeys(h.db)
+	h.keys, h.MaxValue = historyKeys(h.db), cw.p.Config.MaxValue
 	cw.histories, cw.generator.kind = append(cw.histories, h), cw.generator.drawKind()
 	cw.tracef("collection history %d has databases %d and %d", n, h.db, h.db+1)
 	return h
@@ -131,63 +139,6 @@ func (cw *collectionWorkload) markUsed(h *collectionHistory, s *oracle.Statement
 func (cw *collectionWorkload) reseed(s *Step) *rand.Rand {
 	cw.generator.rng = rand.New(rand.NewPCG(uint64(s.Which)<<32|uint64(s.Roll), 0xc013))
 	return cw.generator.rng
-}
-
-// sendRandom sends a random request from a random client that is idle.
-func (cw *collectionWorkload) sendRandom() {
-	g, h := &cw.generator, cw.currentHistory()
-	client := g.rng.IntN(oracle.CollectionClients)
-	if h == nil || !cw.mayCall(h, client) {
-		return
-	}
-	switch n := g.rng.IntN(100); {
-	case len(h.Calls) < 2:
-		cw.send(h, client, asCommand, g.drawFill(len(h.Calls)))
-	case cw.drawsScripted():
-		cw.sendScripted(h, client)
-	case cw.clients[client].watches == h && n < 70, n < 8:
-		cw.send(h, client, asTransaction, cw.drawStatements()...)
-	case n < 14:
-		list := cw.drawStatements()
-		for i := range list {
-			list[i].DB = list[0].DB
-		}
-		cw.send(h, client, asScript, list...)
-	case n < 22:
-		cw.send(h, client, asCommand, g.expand(pick(g.rng, "watch $k", "watch $k $K")))
-	case n < 28:
-		cw.sendPipeline(h, client)
-	case n < 32:
-		cw.send(h, client, asCommand, g.expand("dump $k"))
-	case n < 40 && g.kind == "list":
-		cw.send(h, client, asBlocking, g.expand(pick(g.rng, blockingTemplates...)))
-	case n < 40 && g.kind == "stream":
-		cw.send(h, client, asBlocking, g.drawBlockingRead())
-	default:
-		cw.send(h, client, asCommand, g.drawStatement())
-	}
-}
-
-func (cw *collectionWorkload) drawStatements() (list []oracle.Statement) {
-	for range 1 + cw.generator.rng.IntN(3) {
-		list = append(list, cw.generator.drawStatement())
-	}
-	return list
-}
-
-// sendPipeline sends several commands on one key, which must take effect in their order.
-func (cw *collectionWorkload) sendPipeline(h *collectionHistory, client int) {
-	g := &cw.generator
-	key := g.drawWord("$k")
-	var previous *oracle.CollectionCall
-	for range 2 + g.rng.IntN(4) {
-		s := g.expand(pick(g.rng, collectionTemplates[g.kind]...))
-		if s.DB, s.Argv[1] = 0, key; s.Keys()&(s.Keys()-1) != 0 || !cw.hasRoom(h) {
-			continue
-		}
-		c := cw.sendPipelined(h, client, s)
-		c.After, previous = previous, c.CollectionCall
-	}
 }
 
 // hasRoom reports whether one more call keeps the history cheap to check.
@@ -231,10 +182,14 @@ func (cw *collectionWorkload) connect(client int) bool {
 	return true
 }
 
+func (c *collectionClient) hasLostCore() bool {
+	return c.conn != 0 && (c.router.Down() || c.router.Incarnation() != c.incarnation)
+}
+
 // dropDeadConnections disconnects the clients whose core has ended or was replaced.
 func (cw *collectionWorkload) dropDeadConnections() {
 	for i := range cw.clients {
-		if c := &cw.clients[i]; c.conn != 0 && (c.router.Down() || c.router.Incarnation() != c.incarnation || c.router == cw.w.Paused) {
+		if c := &cw.clients[i]; c.hasLostCore() || c.conn != 0 && c.router == cw.w.Paused {
 			cw.abandon(i)
 		}
 	}
@@ -242,9 +197,11 @@ func (cw *collectionWorkload) dropDeadConnections() {
 
 // abandon disconnects a client without telling its core. The outcome of its pending calls is unknown.
 func (cw *collectionWorkload) abandon(client int) {
+	// One of three routers may have died with a refusal still behind its ReadIndex gate.
+	crashed := cw.group == nil && cw.clients[client].hasLostCore()
 	cw.pending = slices.DeleteFunc(cw.pending, func(c *collectionCall) bool {
 		if c.Client == client {
-			cw.abandoned[c.tag] = true
+			cw.abandoned[c.tag], c.Crashed = true, crashed && !c.Unknown
 			c.markUnknown()
 			cw.tracef("%s", c)
 		}
@@ -281,7 +238,7 @@ func (cw *collectionWorkload) send(h *collectionHistory, client int, form reques
 	if form == asTransaction {
 		c.Watched, from.watches = from.watches == h, nil
 	} else if list[0].Argv[0] == "watch" {
-		from.watches = nil
+		c.AddsWatch, from.watches = from.watches == h && cw.generator.rng.IntN(2) == 0, nil
 	}
 	for i := range list {
 		cw.markUsed(h, &list[i])
@@ -291,6 +248,9 @@ func (cw *collectionWorkload) send(h *collectionHistory, client int, form reques
 	}
 	in := cw.buildInput(c)
 	in.Conn, in.Tag, in.MayStream = from.conn, c.tag, in.Op == step.OpCommand
+	if form == asBlocking {
+		c.deadline = cw.now() + in.Statements[0].Args[0].N
+	}
 	if cw.trace {
 		cw.tracef("databases %d, form %d: %s", h.db, form, c)
 	}

@@ -17,6 +17,9 @@ import (
 //	$i  an index from 0        $j  an index from either end
 //	$n  a small count          $t  a time in milliseconds
 //	$w  left or right          $c  a counter
+//	$S  a string key           $v  a value for it
+//	$q  one of two queues      $Q  the other queue
+//	$d  a database
 //
 // The words after * are repeated, usually a few times and sometimes dozens of times.
 
@@ -43,22 +46,21 @@ var collectionTemplates = map[string][]string{
 
 // genericTemplates are the commands that accept a key of any type.
 var genericTemplates = []string{
-	"rename $k $K", "rename $k $K", "rename $k $K", "copy $k $K replace", "copy $k $K replace", "move $k", "del $k", "del $k",
+	"rename $k $K", "rename $k $K", "rename $k $K", "copy $k $K replace", "copy $k $K replace", "move $k $d", "del $k", "del $k",
 	"set $k $e", "pexpire $k $t", "pexpire $k $t", "persist $k", "type $k", "flushdb",
 }
-
-// blockingTemplates wait for an element. Their timeouts are in seconds.
-var blockingTemplates = []string{"blpop $k 0.3", "blpop $k $K 2", "blmove $k $K $w $w 0.3", "blmove $k $k $w $w 2"}
 
 // memberPool is the number of distinct members of hashes, sets and sorted sets.
 const memberPool = 60
 
 // collectionGenerator generates the statements of the collection workload.
 type collectionGenerator struct {
-	rng      *rand.Rand
-	kind     string // the type of most commands
-	elements int    // generated so far
-	lastKey  int
+	rng         *rand.Rand
+	kind        string // the type of most commands
+	onlyStrings bool   // statements use only the string keys
+	lastKey     int
+
+	elements, values, expiries int // generated so far
 }
 
 func (g *collectionGenerator) drawKind() string {
@@ -68,6 +70,10 @@ func (g *collectionGenerator) drawKind() string {
 // drawStatement generates any command that does not wait.
 func (g *collectionGenerator) drawStatement() oracle.Statement {
 	switch n := g.rng.IntN(100); {
+	case g.onlyStrings && n < 2:
+		return g.expand("flushdb")
+	case g.onlyStrings, n >= 95:
+		return g.drawStringCommand()
 	case n < 2:
 		return g.expand(pick(g.rng, collectionTemplates[g.drawKind()]...))
 	case n < 17:
@@ -91,12 +97,22 @@ func (g *collectionGenerator) expand(template string) oracle.Statement {
 
 func (g *collectionGenerator) expandTimes(template string, times int) oracle.Statement {
 	head, repeated, _ := strings.Cut(template, "*")
-	s := oracle.Statement{DB: g.rng.IntN(12) / 11}
+	s := oracle.Statement{DB: g.drawDB()}
 	for word := range strings.FieldsSeq(head + strings.Repeat(repeated, times)) {
 		s.Argv = append(s.Argv, g.drawWord(word))
 	}
 	return s
 }
+
+// expandAll generates statements in the first database, from templates that semicolons separate.
+func (g *collectionGenerator) expandAll(templates string) (list []oracle.Statement) {
+	for template := range strings.SplitSeq(templates, ";") {
+		list = append(list, statement(g.expand(template).Argv...))
+	}
+	return list
+}
+
+func (g *collectionGenerator) drawDB() int { return g.rng.IntN(12) / 11 }
 
 func (g *collectionGenerator) drawWord(word string) string {
 	switch word {
@@ -106,6 +122,17 @@ func (g *collectionGenerator) drawWord(word string) string {
 	case "$K":
 		g.lastKey = (g.lastKey + 1 + g.rng.IntN(oracle.CollectionKeys-1)) % oracle.CollectionKeys
 		return oracle.CollectionKey(g.lastKey)
+	case "$q":
+		g.lastKey = pick(g.rng, 1, 1, 2)
+		return oracle.CollectionKey(g.lastKey)
+	case "$Q":
+		return oracle.CollectionKey(3 - g.lastKey)
+	case "$d":
+		return pick(g.rng, "0", "1", "1", "1")
+	case "$S":
+		return oracle.StringKey(g.rng.IntN(commonStrings))
+	case "$v":
+		return g.drawValue()
 	case "$c":
 		return oracle.Counter(g.rng.IntN(pick(g.rng, 2, oracle.Counters)))
 	case "$e":

@@ -8,16 +8,15 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/tree"
-	"github.com/distributedstorage/ds/internal/test/sim"
 )
 
-// One seed in collectionsOneIn has the collection workload beside the others.
+// One seed in collectionsOneIn has collections. In the others, the workload uses only strings.
 const collectionsOneIn = 4
 
 // Each collection history has two databases, from collectionDB on.
 const (
-	collectionDB           kv.DB = sim.Databases
-	maxCollectionHistories       = 12
+	collectionDB           kv.DB = 6
+	maxCollectionHistories       = 17
 	collectionDatabases          = int(collectionDB) + 2*maxCollectionHistories
 )
 
@@ -60,22 +59,19 @@ func (p *Params) describeCollections() string {
 		p.Config.Trees, p.Config.CollectMillis, p.Scripts, p.BusyMillis, p.Config.ScriptMillis, p.Config.TxnBytes)
 }
 
-// addCollections creates the components of a run with collections, and puts them before the other observers.
+// addCollections creates the components that follow the collection workload, and puts them before the other
+// observers.
 func (r *run) addCollections() {
-	if !r.p.Collections {
-		return
-	}
-	r.collections = newCollectionWorkload(r.env, r.model, r.scripts)
 	r.pages = &pageChecker{
 		pageTracker: newPageTracker(r.env, r.model, r.collections), values: map[kv.Head][]byte{}, holders: map[tree.ID]treeHolder{},
 	}
-	r.clients.collections, r.w.Disks = r.collections, r.pages
+	r.w.Disks = r.pages
 	r.servers.pages = r.pages.pageTracker
 	r.w.OnEvent = func(ev step.Event) {
 		r.pages.onEvent(&ev)
 		r.onEvent(ev)
 	}
-	if !r.p.ListsAllPartitions {
+	if r.p.Collections && !r.p.ListsAllPartitions {
 		r.w.Config.KnownEmpty = r.pages.isEmpty
 	}
 }

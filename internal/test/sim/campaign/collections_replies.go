@@ -46,8 +46,7 @@ func (cw *collectionWorkload) handleReply(rp *step.Reply, b []byte) bool {
 	case r.Kind == command.Error && r.Text == pages.ErrPageLost:
 		cw.recordLostPage(c)
 	case c.form == asBlocking && r.Kind == command.NilArray:
-		c.reply = "timeout"
-		c.refuse(cw.clock)
+		cw.recordTimeout(c, r)
 	default:
 		cw.recordAnswer(c, r)
 	}

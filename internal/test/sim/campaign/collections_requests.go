@@ -7,10 +7,7 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/command/script"
-	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/frontend/resp"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
@@ -34,12 +31,15 @@ func (cw *collectionWorkload) buildInput(c *collectionCall) step.Input {
 	in := step.Input{Kind: step.InRequest, Op: step.OpMultiKey, DB: first + kv.DB(s.DB)}
 	switch {
 	case form == asScript:
-		call := &script.Call{Script: runAll, Host: resp.NewScriptHost(collectionDatabases), DB: in.DB, Limits: script.DefaultLimits}
+		var declared, args []string
 		for i := range c.Statements {
 			argv := realArguments(&c.Statements[i], first)
-			call.Args = append(append(call.Args, strconv.Itoa(len(argv))), argv...)
+			args = append(append(args, strconv.Itoa(len(argv))), argv...)
+			if len(argv) > 1 && argv[1][0] == 'c' && len(argv[1]) == 2 && cw.generator.rng.IntN(2) == 0 {
+				declared = append(declared, argv[1])
+			}
 		}
-		in.Statements = []step.Statement{{Script: call}}
+		in.Statements = []step.Statement{callLua(runAll, in.DB, declared, args)}
 		return in
 	case form == asProgram:
 		in.Statements = []step.Statement{cw.newProgram(c, c.Statements, command.List)}
@@ -49,23 +49,28 @@ func (cw *collectionWorkload) buildInput(c *collectionCall) step.Input {
 	case form == asBlocking:
 		in.Op = step.OpBlocking
 	case s.Argv[0] == "flushdb":
-		in.Op, in.Gated = step.OpFlush, cw.drawsScripted()
+		c.Gated = cw.generator.onlyStrings || cw.drawsScripted()
+		in.Op, in.Gated = step.OpFlush, c.Gated
 		return in
 	case s.Argv[0] == "swapdb":
-		in.Op, in.N = step.OpSwap, int64(first+1)
+		in.Op, in.DB, in.N = step.OpSwap, first, int64(first+1)
 		return in
-	case s.Argv[0] == "dump":
+	case s.Argv[0] == "dump" && !s.OnStrings():
 		in.Op, in.Cmd, in.Key = step.OpCommand, command.TakeSnapshot, []byte(s.Argv[1])
 		return in
 	}
 	for i := range c.Statements {
-		if s := &c.Statements[i]; needsProgram(s) || form == asTransaction && cw.drawsScripted() {
+		if s := &c.Statements[i]; needsProgram(s) || form == asTransaction && jobScripts[s.Argv[0]] == nil && cw.drawsScripted() {
 			in.Statements = append(in.Statements, cw.newProgram(c, c.Statements[i:i+1], command.One))
 		} else {
 			in.Statements = append(in.Statements, parseStatement(s, first))
 		}
 	}
-	if p := &in.Statements[0]; form == asCommand && p.Cmd.Run != nil && !p.Cmd.NamesKey && len(p.Keys) == 1 {
+	p := &in.Statements[0]
+	if p.Cmd == command.Watch && !c.AddsWatch {
+		p.Args[0].N = 1 // it replaces the client's earlier watches
+	}
+	if form == asCommand && p.Cmd != nil && p.Cmd.Run != nil && p.Cmd.Fold != command.List && !p.Cmd.NamesKey && len(p.Keys) == 1 {
 		a := &p.Args[0]
 		in.Op, in.Cmd, in.Key, in.Statements = step.OpCommand, p.Cmd, p.Keys[0], nil
 		in.Args = *a
@@ -73,26 +78,18 @@ func (cw *collectionWorkload) buildInput(c *collectionCall) step.Input {
 	return in
 }
 
-// realArguments translates statements on streams and large strings, and adds the destination to MOVE, which
-// in the model is always the other database.
+// realArguments translates statements on streams, large strings and the numbers of databases.
 func realArguments(s *oracle.Statement, first kv.DB) []string {
 	if argv := streamArguments(s); argv != nil {
 		return argv
 	}
-	if s.Argv[0] == "move" {
-		return append(slices.Clip(s.Argv), fmt.Sprint(int(first)+1-s.DB))
+	argv := slices.Clone(s.Argv)
+	if at := s.DatabaseArgument(); at > 0 {
+		argv[at] = fmt.Sprint(int(first) + int(argv[at][0]-'0'))
+	} else if argv[0] == "set" {
+		argv[2] = strings.Replace(argv[2], oracle.LargeMark, oracle.LargePadding, 1)
 	}
-	if s.Argv[0] == "set" {
-		return []string{"set", s.Argv[1], strings.Replace(s.Argv[2], largeMark, largePadding, 1)}
-	}
-	return s.Argv
-}
-
-func lookUpCommand(s *oracle.Statement, first kv.DB) (cmd *command.Command, argv [][]byte) {
-	for _, word := range realArguments(s, first) {
-		argv = append(argv, []byte(word))
-	}
-	return command.Of(spec.Lookup(argv)), argv
+	return argv
 }
 
 func parseStatement(s *oracle.Statement, first kv.DB) step.Statement {
@@ -100,52 +97,26 @@ func parseStatement(s *oracle.Statement, first kv.DB) step.Statement {
 	if s.Argv[0] == "flushdb" {
 		return step.Statement{DB: db}
 	}
+	if code := jobScripts[s.Argv[0]]; code != nil {
+		return callLua(code, db, s.Argv[1:], nil)
+	}
 	var a command.Args
-	cmd, argv := lookUpCommand(s, first)
+	cmd, argv := oracle.LookUp(realArguments(s, first))
 	if text := cmd.ParseArgs(argv, &a, collectionDatabases); text != "" {
 		panic(fmt.Sprintf("campaign: %q: %s", s.Argv, text))
 	}
-	if cmd == command.Watch {
-		a.N = 1 // it replaces the client's earlier watches
-	}
-	p := step.NewStatement(cmd, argv, &a, db)
-	return p
+	return step.NewStatement(cmd, argv, &a, db)
 }
 
 // decodeAnswers returns the answer to each statement of a call.
 func decodeAnswers(c *oracle.CollectionCall, form requestForm, r command.Reply) []string {
 	if form != asTransaction && form != asScript && form != asProgram || r.Kind != command.Array {
-		return []string{c.Statements[0].Answer(appendWords(nil, &r))}
+		return []string{c.Statements[0].Answer(oracle.AppendWords(nil, &r))}
 	}
 	answers := []string{}
 	for rest := r.Bytes; len(rest) > 0 && len(answers) < len(c.Statements); {
 		r, rest = command.NextReply(rest)
-		answers = append(answers, c.Statements[len(answers)].Answer(appendWords(nil, &r)))
+		answers = append(answers, c.Statements[len(answers)].Answer(oracle.AppendWords(nil, &r)))
 	}
 	return answers
-}
-
-// appendWords flattens a reply. Of an error, it keeps the code.
-func appendWords(words []string, r *command.Reply) []string {
-	text := r.Text + string(r.Bytes)
-	switch {
-	case r.Kind.IsAggregate():
-		for rest := r.Bytes; len(rest) > 0; {
-			var element command.Reply
-			element, rest = command.NextReply(rest)
-			words = appendWords(words, &element)
-		}
-		return words
-	case r.Kind == command.OK:
-		text = "OK"
-	case r.Kind == command.Nil, r.Kind == command.NilArray:
-		text = "nil"
-	case r.Kind == command.Int:
-		text = strconv.FormatInt(r.N, 10)
-	case r.Kind == command.Error:
-		text, _, _ = strings.Cut(text, " ")
-	case strings.HasSuffix(text, largePadding):
-		text = strings.TrimSuffix(text, largePadding) + largeMark
-	}
-	return append(words, text)
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/pages"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
 // snapshotRead is the state of a call whose reply is a snapshot. The client reads it in slices, while other
@@ -25,7 +26,7 @@ func (cw *collectionWorkload) beginSnapshot(c *collectionCall, id uint64, r *com
 	if !c.snapshot.once {
 		kind, rest := command.NextReply(r.Bytes)
 		members, _ := command.NextReply(rest)
-		c.snapshot.total, c.snapshot.words = members.N, appendWords(nil, &kind)
+		c.snapshot.total, c.snapshot.words = members.N, oracle.AppendWords(nil, &kind)
 	}
 	cw.recordEnd(c)
 	cw.maybeReadSlice(c)
@@ -64,7 +65,7 @@ func (cw *collectionWorkload) handleSlice(c *collectionCall, r *command.Reply) b
 	case r.Kind == command.Error, r.N == 0:
 		cw.failf("NOLOSS", "", "a snapshot ends after %d of %d members: %s %s", s.read, s.total, r.Text, c)
 	default:
-		if s.read, s.words = s.read+r.N, appendWords(s.words, r); s.read < s.total {
+		if s.read, s.words = s.read+r.N, oracle.AppendWords(s.words, r); s.read < s.total {
 			cw.maybeReadSlice(c)
 			return false
 		}

@@ -1,7 +1,7 @@
 // Package campaign implements randomized fault-injection testing on the deterministic simulator.
 //
 // A seed determines a plan (params.go, plan.go): all parameters, then a list of steps. A run (run.go)
-// executes the plan in its own simulated world, with client traffic (clients.go, multi_key.go), faults
+// executes the plan in its own simulated world, with client traffic (clients.go, collections.go), faults
 // (faults_*.go) and scripted scenarios (scenarios*.go). It checks invariants after every step. At the end
 // it heals all faults (heal.go) and checks the final state and the client history (check_*.go).
 //
@@ -28,10 +28,17 @@
 // counts. With -collections, about one range of 2,000 seeds in ten falls short by chance, so use a larger
 // range there.
 //
+// # Transactions
+//
+// Every run has the collection workload, at least on strings: each command alone, in pipelines, transactions
+// and scripts, and races of watched with unwatched transactions (collections_mix.go). Runs with collections
+// add queues, whose workers may time out or stay blocked only if there is nothing for them
+// (collections_queues.go).
+//
 // # Collections
 //
 // Pages of 64 to 250 bytes, a small cache and small budgets make checkpoints, page reads and long commands
-// frequent. Four clients use lists, hashes, sets, sorted sets and streams: alone, in pipelines,
+// frequent. Five clients use lists, hashes, sets, sorted sets and streams: alone, in pipelines,
 // transactions and scripts, with WATCH, expiry, consumer groups, blocking commands and snapshots. Three
 // checks apply:
 //

@@ -63,7 +63,7 @@ func (si *serverInjector) damageFile(s *Step) bool {
 	si.model.mayHaveLost[s.Server] = true
 	err := srv.Start()
 	switch {
-	case err == nil && si.pages != nil && si.pages.lastCopyIsCorrupt(s.Server):
+	case err == nil && si.pages.lastCopyIsCorrupt(s.Server):
 		srv.Kill() // the store would not converge until a client deletes the collection
 	case err == nil && (srv.Durable() >= confirmed || si.model.rollbackIsDetected(s.Server, srv.Durable())):
 		si.cover(stateDamagedOpened)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/test/sim"
 )
@@ -22,7 +21,7 @@ const (
 	// One member fault in livenessOneIn is followed by a liveness check.
 	livenessOneIn = 4
 	// probeDB is a database that no other client uses.
-	probeDB = multiKeyDB - 1
+	probeDB = collectionDB - 1
 )
 
 // raftInjector injects the faults of a raft group that involve clients, and checks that the group stays
@@ -138,17 +137,16 @@ func (mi *raftInjector) sendProbe(rt *sim.Router) {
 		return
 	}
 	mi.tag++
-	c := parseMultiKey(probeDB, command.MSet, fmt.Sprintf("mset a %d b %[1]d", mi.tag))
+	s := statement("mset", "a", fmt.Sprint(mi.tag), "b", fmt.Sprint(mi.tag))
 	if mi.probeReads {
-		c = parseMultiKey(probeDB, command.MGet, "mget a b")
+		s = statement("mget", "a", "b")
 	}
-	c.In.Kind, c.In.Conn, c.In.Tag = step.InRequest, probeConn, mi.tag
 	mi.probes[mi.tag] = true
-	rt.Request(c.In)
+	rt.Request(step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Conn: probeConn, Tag: mi.tag, Statements: []step.Statement{parseStatement(&s, probeDB)}})
 }
 
-// probeConn is a connection ID below those of the multi-key clients.
-const probeConn = 1<<32 - 1 - multiKeyClients
+// probeConn is a connection ID that no workload uses.
+const probeConn = 1 << 32
 
 // handleMemberReply handles a reply that has passed a member's ReadIndex gate.
 func (mi *raftInjector) handleMemberReply(rp step.Reply, b []byte) {

@@ -19,7 +19,6 @@ var routerFaults = []faultSpec{
 	{"graceful shutdown", []faultClass{rowRouter}, 2, always(func(r *run, _ *Step) {
 		r.w.Router.Stop()
 		r.calls.orphanAll()
-		r.multiKey.orphanAll()
 	})},
 	{"journal write error", []faultClass{rowDisk}, 2, func(r *run, s *Step) bool { return r.router.failJournal(s) }},
 	{"disk stall", []faultClass{rowDisk}, 6, always(func(r *run, s *Step) {
@@ -30,7 +29,6 @@ var routerFaults = []faultSpec{
 	{"power loss, connections left half-open", []faultClass{rowRouter, rowPower}, 1, always(func(r *run, _ *Step) {
 		r.w.Router.Vanish()
 		r.calls.orphanAll()
-		r.multiKey.orphanAll()
 	})},
 	{"crash together with all servers", []faultClass{rowRouter}, 1, always(func(r *run, s *Step) {
 		r.router.killRouter(s.Amount-1, int(s.Roll>>22%5))
@@ -49,7 +47,6 @@ type routerInjector struct {
 	calls       *callLog
 	model       *replicaModel
 	liveness    *livenessChecker
-	multiKey    *multiKeyWorkload
 	clients     *clientWorkload
 	allowedLoss *lossAllowance
 	timed       *timedFaults
@@ -113,7 +110,6 @@ func (ri *routerInjector) killRouter(steps, quarters int) {
 	}
 	rt.CutPower(quarters)
 	ri.calls.orphanAll()
-	ri.multiKey.orphanAll()
 }
 
 // isReplayingHints reports whether a connected server has hints, so that early correction is in progress.

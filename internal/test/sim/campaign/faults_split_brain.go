@@ -15,7 +15,6 @@ type splitBrainInjector struct {
 	*env
 	calls      *callLog
 	liveness   *livenessChecker
-	multiKey   *multiKeyWorkload
 	clients    *clientWorkload
 	invariants *invariantChecker
 	timed      *timedFaults
@@ -27,10 +26,6 @@ func (sb *splitBrainInjector) replaceRouter(s *Step) bool {
 	if !sb.router.mayReplaceVolume() || sb.w.Config.Adopt || !sb.anyServerConnected() {
 		return false
 	}
-	for tag := range sb.multiKey.pending { //lint:order a set
-		sb.calls.abandoned[tag] = true
-	}
-	sb.multiKey.orphanAll()
 	sb.calls.deposed = deposedRouter{pending: map[uint64]*oracle.Call{}, abandoned: map[uint64]bool{}}
 	sb.calls.swapRouters()
 	sb.w.Fork()

@@ -11,7 +11,6 @@ type healer struct {
 	*env
 	calls      *callLog
 	model      *replicaModel
-	multiKey   *multiKeyWorkload
 	clients    *clientWorkload
 	invariants *invariantChecker
 	scripts    *scriptChecker
@@ -106,7 +105,7 @@ func (hl *healer) awaitConvergence() {
 
 // isQuiescent reports whether the store has converged and has no work left.
 func (hl *healer) isQuiescent() bool {
-	if hl.group != nil && (!hl.group.InSync() || len(hl.multiKey.pending) > 0) {
+	if hl.group != nil && !hl.group.InSync() {
 		return false
 	}
 	return hl.internals().Vitals().Converged && len(hl.calls.pending) == 0 && hl.internals().Idle() == nil && !hl.internals().Moves() && hl.allServersHealthy()

@@ -26,7 +26,7 @@ type Params struct {
 	JournalFaults        bool            // the router's volume may be lost, restored, or cloned for a second router
 	RotateDurability     bool            // each router start uses the next durability mode
 	AlwaysAdopt          bool            // every router start has adoption enabled
-	Collections          bool            // the run has the collection workload
+	Collections          bool            // the collection workload uses more than strings
 	Scripts              bool            // that workload has long scripts, kills and listings
 	BusyMillis           int64           // see step.Effects
 	ListsAllPartitions   bool            // the garbage collector of pages lists empty partitions too

@@ -88,7 +88,6 @@ func (r *run) runRaftStep(i int, s *Step) {
 	if rt := r.group.AnyLeader(); rt != nil {
 		r.w.As(rt, func() { r.rebalance.moveReplicas(s) })
 	}
-	r.multiKey.maybeSend()
 	r.group.Act(r.clients.routes.rng.IntN(maxEvents))
 }
 

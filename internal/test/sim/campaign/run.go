@@ -46,10 +46,9 @@ type run struct {
 	// Workloads and their records.
 	calls     *callLog
 	clients   *clientWorkload
-	multiKey  *multiKeyWorkload
 	rebalance *rebalancer
 
-	// Collections, in runs that have them.
+	// Transactions and collections.
 	collections *collectionWorkload
 	pages       *pageChecker
 
@@ -98,7 +97,6 @@ func Run(p *Plan, skip []bool, trace bool) *Outcome {
 			default:
 				r.runStep(i, &p.List[i])
 				r.rebalance.moveReplicas(&p.List[i])
-				r.multiKey.maybeSend()
 			}
 			r.runCollections(&p.List[i])
 		}
@@ -137,27 +135,27 @@ func newRun(p *Plan, trace bool) *run {
 	r.expiry = &expiryChecker{env: e, calls: r.calls}
 	r.expired, r.size = newExpiredChecker(e), &sizeChecker{env: e}
 	r.scripts = &scriptChecker{env: e, kills: map[uint64]bool{}}
-	r.multiKey = newMultiKeyWorkload(e, r.scripts)
-	r.clients = newClientWorkload(e, r.calls, r.model, r.liveness, r.expiry, r.multiKey, r.scripts)
+	r.collections = newCollectionWorkload(e, r.model, r.scripts)
+	r.clients = newClientWorkload(e, r.calls, r.model, r.liveness, r.expiry, r.collections, r.scripts)
 	r.durability = &durabilityChecker{env: e, calls: r.calls, model: r.model}
-	r.allowedLoss = newLossAllowance(e, r.calls, r.model, r.multiKey, r.durability)
-	r.invariants = newInvariantChecker(e, r.calls, r.liveness, r.expiry, r.multiKey, r.durability)
+	r.allowedLoss = newLossAllowance(e, r.calls, r.model, r.durability)
+	r.invariants = newInvariantChecker(e, r.calls, r.liveness, r.expiry, r.collections, r.durability)
 	r.timed = newTimedFaults(e, r.liveness)
 	r.network = &networkInjector{env: e, liveness: r.liveness, clients: r.clients, timed: r.timed}
 	r.clocks = &clockInjector{env: e, model: r.model, expiry: r.expiry}
 	r.servers = newServerInjector(e, r.calls, r.model, r.liveness, r.durability, r.timed)
 	r.router = &routerInjector{
-		env: e, calls: r.calls, model: r.model, liveness: r.liveness, multiKey: r.multiKey,
+		env: e, calls: r.calls, model: r.model, liveness: r.liveness,
 		clients: r.clients, allowedLoss: r.allowedLoss, timed: r.timed, servers: r.servers,
 	}
 	r.splitBrain = &splitBrainInjector{
-		env: e, calls: r.calls, liveness: r.liveness, multiKey: r.multiKey, clients: r.clients,
+		env: e, calls: r.calls, liveness: r.liveness, clients: r.clients,
 		invariants: r.invariants, timed: r.timed, router: r.router,
 	}
 	r.members = newRaftInjector(e, r.liveness, r.clients, r.timed)
 	r.rebalance = &rebalancer{env: e, calls: r.calls, model: r.model, servers: r.servers}
 	r.healer = &healer{
-		env: e, calls: r.calls, model: r.model, multiKey: r.multiKey, clients: r.clients,
+		env: e, calls: r.calls, model: r.model, clients: r.clients,
 		invariants: r.invariants, timed: r.timed, router: r.router, splitBrain: r.splitBrain, scripts: r.scripts,
 	}
 	r.final = &finalChecker{env: e, calls: r.calls, model: r.model, allowedLoss: r.allowedLoss}
@@ -207,21 +205,18 @@ func (r *run) boot() {
 
 // healAndCheck ends all faults, waits for convergence and runs the final checks.
 func (r *run) healAndCheck() {
-	if r.p.Collections {
-		r.collections.draining = true
-		r.collections.continueSnapshots()
-	}
+	r.collections.draining = true
+	r.collections.continueSnapshots()
 	if r.out.Failure == nil {
 		r.healer.heal()
 		r.expired.healed = true
 	}
-	if r.out.Failure == nil && r.p.Collections {
+	if r.out.Failure == nil {
 		r.pages.checkCollections(r.healer)
 	}
 	r.flushTrace()
 	if r.out.Failure == nil {
 		r.expiry.boundAbsoluteExpiries()
-		r.multiKey.checkAtomicity()
 		r.final.checkFinalState()
 	}
 	if r.expired.checkAllPublished(); r.p.Collections {
@@ -254,7 +249,6 @@ func (r *run) onEvent(ev step.Event) {
 	if s, ok := eventStates[ev.Kind]; ok {
 		r.cover(s)
 	}
-	r.multiKey.uncheckable = r.multiKey.uncheckable || ev.Kind == step.EventLost || ev.Kind == step.EventCleanLost
 	switch ev.Kind {
 	case step.EventServerReady:
 		r.liveness.sessions[ev.Server]++
@@ -269,7 +263,7 @@ func (r *run) onEvent(ev step.Event) {
 		r.invariants.stepsWithoutServer = 0 // an older journal's records are buffered again, even beyond the cap
 		r.router.onAdopted(ev.Kind)
 	case step.EventLost:
-		if r.allowedLoss.lossyPartitions[dbPartition{ev.DB, ev.Partition}] || ev.DB >= multiKeyDB {
+		if r.allowedLoss.lossyPartitions[dbPartition{ev.DB, ev.Partition}] || ev.DB >= collectionDB {
 			return
 		}
 		r.failf("NOLOSS", r.firstKeyIn(dbPartition{ev.DB, ev.Partition}), "a record was reported lost, but no injected fault allows that")

@@ -18,15 +18,19 @@ var collectionScenarios = []faultSpec{
 	{"long transactions race each other or a flush", []faultClass{rowClients, rowDelete}, 3, onCollections(racingLongTransactions)},
 	{"WATCH between a write and its checkpoint", []faultClass{rowClients}, 1, onCollections(watchBeforeSwap)},
 	{"collection expires, then router crash and clock set back", []faultClass{rowClocks, rowDelete}, 1, onCollections(expiredTree)},
+	{"producers and blocked workers", []faultClass{rowClients}, 6, onCollections(producersAndWorkers)},
 	{"corrupt pages on one server", []faultClass{rowTorn}, 1, onCollections(corruptPages)},
 }
 
 // One step in collectionScenarioOneIn is followed by a scenario.
 const collectionScenarioOneIn = 29
 
-// runCollections follows a step with calls on collections, or a scenario.
+// One step in watchRaceOneIn is followed by contended transactions.
+const watchRaceOneIn = 80
+
+// runCollections follows a step with calls of the collection workload, or a scenario.
 func (r *run) runCollections(s *Step) {
-	if !r.p.Collections || r.out.Failure != nil {
+	if r.out.Failure != nil {
 		return
 	}
 	cw := r.collections
@@ -36,7 +40,13 @@ func (r *run) runCollections(s *Step) {
 	if r.p.Scripts && rng.IntN(8) == 0 {
 		r.scripts.killEndless()
 	}
+	if rng.IntN(stringStepOneIn) == 0 {
+		cw.sendOnStrings()
+	}
 	switch {
+	case rng.IntN(watchRaceOneIn) == 0:
+		cw.raceWatchers()
+	case !r.p.Collections:
 	case r.p.Scripts && rng.IntN(25) == 0:
 		cw.raceScripts()
 	case r.group == nil && rng.IntN(collectionScenarioOneIn) == 0:

@@ -42,10 +42,9 @@ func contendingScripts(c *collectionScenario) bool {
 			c.passTick()
 		}
 	}
-	running := func(call *collectionCall) bool { return call.form != asBlocking && call.snapshot == nil }
 	for began := c.now(); c.isHealthy(); c.passTick() {
 		c.dropDeadConnections()
-		if at := slices.IndexFunc(c.pending, running); at < 0 {
+		if at := slices.IndexFunc(c.pending, (*collectionCall).runs); at < 0 {
 			return true
 		} else if c.now()-began > convergeMillis {
 			c.failf("LIVE", "", "no reply in a healthy store: %s: %v", c.pending[at], c.internals().Idle())

@@ -2,7 +2,6 @@ package campaign
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv/wire"
@@ -16,11 +15,6 @@ const (
 	scriptsOneIn  = 2 // one run with collections in this many has long scripts
 	scriptedOneIn = 6 // one request in this many of such a run is drawn here
 )
-
-// largeMark at the end of a string in the model stands for largePadding in the store.
-const largeMark = "+"
-
-var largePadding = padding[:wire.LargeValue]
 
 // drawScripts draws the limits of scripts. A script gets one time slice per tick. Many runs have no limit,
 // because a refusal would resolve a deadlock.
@@ -60,7 +54,7 @@ func (cw *collectionWorkload) drawOnString() oracle.Statement {
 	g := &cw.generator
 	s := g.expand(pick(g.rng, "incr $c", "incr $c", "del $c", "get $c", "get c2", "get c2", "type c2", "set c2 $e"))
 	if s.Argv[0] == "set" && cw.p.Config.MaxValue > 2*wire.LargeValue {
-		s.Argv[2] += largeMark
+		s.Argv[2] += oracle.LargeMark
 	}
 	return s
 }
@@ -127,17 +121,8 @@ func (g *collectionGenerator) drawLoop() (list []oracle.Statement) {
 	return list
 }
 
-// sendPipelined sends a statement of a pipeline, sometimes as a part of a long script.
-func (cw *collectionWorkload) sendPipelined(h *collectionHistory, client int, s oracle.Statement) *collectionCall {
-	if !cw.drawsScripted() {
-		return cw.send(h, client, asCommand, s)
-	}
-	list := cw.drawProgram()
-	return cw.send(h, client, asProgram, slices.Insert(list, cw.generator.rng.IntN(len(list)), s)...)
-}
-
 func (cw *collectionWorkload) drawsScripted() bool {
-	return cw.p.Scripts && (cw.generator.rng.IntN(scriptedOneIn) == 0) != cw.focused
+	return cw.p.Scripts && !cw.generator.onlyStrings && (cw.generator.rng.IntN(scriptedOneIn) == 0) != cw.focused
 }
 
 // focusOnScripts makes most requests long scripts with one kind of statements, so that they contend, until

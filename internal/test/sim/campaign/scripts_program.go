@@ -112,7 +112,7 @@ func (p *program) runStatement(store command.Store, s *oracle.Statement) command
 	case "walk":
 		return p.walkCounters(store, s)
 	default:
-		cmd, argv := lookUpCommand(s, p.first)
+		cmd, argv := oracle.LookUp(realArguments(s, p.first))
 		reply, _ := store.Do(cmd, argv, db)
 		return reply
 	}

@@ -22,9 +22,6 @@ func init() {
 		faultSpec{"router crash with blocked stream consumers", []faultClass{rowRouter, rowClients}, 3, onCollections(consumersAcrossRestart)})
 }
 
-// blockingReads are the statements that are also sent with BLOCK.
-var blockingReads = []string{"xnew $k g $a $n", "xnew $k g $a 1", "xboth $k $K g $a $n", "xafter $k $x $n"}
-
 // streamCommands has the command for each statement. A number is the statement's word with that index, and
 // "3..." is all from it on.
 var streamCommands = map[string]string{
@@ -52,10 +49,6 @@ func streamArguments(s *oracle.Statement) (argv []string) {
 		argv = slices.Insert(argv, 1, "block", millis)
 	}
 	return argv
-}
-
-func (g *collectionGenerator) drawBlockingRead() oracle.Statement {
-	return g.expand(pick(g.rng, blockingReads...) + pick(g.rng, " 300ms", " 2000ms"))
 }
 
 // drawStreamWord draws the words of templates that only streams have, and returns any other unchanged.

@@ -4,6 +4,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // The models of the commands on one collection. Each gets a copy of the members, and returns the new members
@@ -153,4 +156,35 @@ func (s *Statement) Answer(words []string) string {
 		return prefix + join(pairs)
 	}
 	return prefix + strings.Join(words, " ")
+}
+
+// LargeMark at the end of a string in the model stands for LargePadding in the store.
+const LargeMark = "!"
+
+// LargePadding makes a value large.
+var LargePadding = strings.Repeat("~", wire.LargeValue)
+
+// AppendWords flattens a reply. Of an error, it keeps the code.
+func AppendWords(words []string, r *command.Reply) []string {
+	text := r.Text + string(r.Bytes)
+	switch {
+	case r.Kind.IsAggregate():
+		for rest := r.Bytes; len(rest) > 0; {
+			var element command.Reply
+			element, rest = command.NextReply(rest)
+			words = AppendWords(words, &element)
+		}
+		return words
+	case r.Kind == command.OK:
+		text = "OK"
+	case r.Kind == command.Nil, r.Kind == command.NilArray:
+		text = "nil"
+	case r.Kind == command.Int:
+		text = strconv.FormatInt(roundTime(r.N), 10)
+	case r.Kind == command.Error:
+		text, _, _ = strings.Cut(text, " ")
+	case strings.HasSuffix(text, LargePadding):
+		text = strings.TrimSuffix(text, LargePadding) + LargeMark
+	}
+	return append(words, text)
 }

@@ -7,23 +7,27 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
 // The model of the collection commands shares no code with the store. Its values are plain slices.
 
 // A collection history has DatabaseKeys keys in each of two databases. The first CollectionKeys may have any
-// type and a TTL. The others are counters, for scripts that need many keys.
+// type and a TTL. Then come counters, for scripts that need many keys, and string keys
+// (collection_strings.go).
 const (
 	CollectionKeys = 3
 	Counters       = 13
-	DatabaseKeys   = CollectionKeys + Counters
+	StringKeys     = 6
+	DatabaseKeys   = CollectionKeys + Counters + StringKeys
 	modelKeys      = 2 * DatabaseKeys
 )
 
 // CollectionKey returns the name of key n.
 func CollectionKey(n int) string { return "c" + keyDigits[n:n+1] }
 
-const keyDigits = "0123456789abcdef"
+const keyDigits = "0123456789abcdefghijkl"
 
 func keyNumber(name string) int { return strings.IndexByte(keyDigits, name[1]) }
 
@@ -41,13 +45,19 @@ func (s *Statement) number(i int) int {
 	return n
 }
 
-// Keys returns the bit set of the keys that the statement uses.
-func (s *Statement) Keys() (set KeySet) {
+// namedKeys returns the keys among the statement's arguments, except the destination of COPY with DB.
+func (s *Statement) namedKeys() (set KeySet) {
 	for i, word := range s.Argv {
-		if len(word) == 2 && word[0] == 'c' {
+		if len(word) == 2 && word[0] == 'c' && (i != 2 || s.Argv[0] != "copy" || s.DatabaseArgument() == 0) {
 			set |= 1 << s.key(i)
 		}
 	}
+	return set
+}
+
+// Keys returns the bit set of the keys that the statement may use.
+func (s *Statement) Keys() KeySet {
+	set := s.namedKeys()
 	switch s.Argv[0] {
 	case "flushdb", "keys", "scan", "dbsize":
 		return firstDatabase << (s.DB * DatabaseKeys)
@@ -55,21 +65,34 @@ func (s *Statement) Keys() (set KeySet) {
 		return firstDatabase | firstDatabase.Swapped()
 	case "walk":
 		return firstCounters << (s.DB * DatabaseKeys)
-	case "move":
-		return set | set.Swapped()
+	case "addjob", "takejob":
+		return set | firstStrings<<(s.DB*DatabaseKeys)
+	}
+	if at := s.DatabaseArgument(); at > 0 {
+		set |= 1 << (s.number(at)*DatabaseKeys + keyNumber(s.Argv[at/2]))
 	}
 	return set
+}
+
+// DatabaseArgument returns the index of the destination database of MOVE or COPY, or 0.
+func (s *Statement) DatabaseArgument() int {
+	switch {
+	case s.Argv[0] == "move":
+		return 2
+	case s.Argv[0] == "copy" && len(s.Argv) > 4:
+		return 4
+	}
+	return 0
 }
 
 // Writes reports whether the statement's command can change a key.
 func (s *Statement) Writes() bool {
 	switch s.Argv[0] {
-	case "lrange", "llen", "lindex", "hget", "hgetall", "hlen", "smembers", "sismember", "scard", "zrange", "zscore",
-		"hpttl", "zcard", "type", "watch", "dump", "xlen", "xrange", "xafter", "xpending",
-		"get", "keys", "scan", "dbsize", "work", "hold", "spin":
+	case "xafter", "work", "hold", "spin":
 		return false
 	}
-	return true
+	row := spec.Named(s.Argv[0])
+	return row == nil || row.Is(spec.Write)
 }
 
 // member is an element of a list, a member of a set, a field with its value, or a member with its score.
@@ -81,6 +104,7 @@ type value struct {
 	members []member
 	// The key expires at some time from minExpiry to maxExpiry, in expiry time. Both are 0 without a TTL.
 	minExpiry, maxExpiry int64
+	farExpiry            int64 // of a string key, which no run reaches
 	hash                 uint64
 }
 
@@ -91,7 +115,7 @@ func (v value) sealed() *value {
 	if len(v.members) == 0 {
 		return nil
 	}
-	v.hash = maphash.String(hashSeed, v.kind) + uint64(v.minExpiry)*31 + uint64(v.maxExpiry)
+	v.hash = maphash.String(hashSeed, v.kind) + uint64(v.minExpiry)*31 + uint64(v.maxExpiry+v.farExpiry)
 	for _, m := range v.members {
 		v.hash = (v.hash*0x9e3779b97f4a7c15+maphash.String(hashSeed, m.name))*31 + maphash.String(hashSeed, m.value)
 	}
@@ -160,15 +184,21 @@ func formatBool(b bool) string {
 // kindByPrefix gives the type of a command on one collection, by the first letter of its name.
 var kindByPrefix = map[byte]string{'l': "list", 'r': "list", 'h': "hash", 's': "set", 'z': "zset"}
 
-// apply runs a statement at some time from low to high, and returns its reply.
-func (ks *keyspace) apply(s *Statement, low, high int64) string {
+// apply runs a statement of a call, and returns its reply.
+func (ks *keyspace) apply(s *Statement, c *searchCall) string {
+	if reply, known := ks.applyJob(s, c); known {
+		return reply
+	}
+	if s.OnStrings() && s.Argv[0] != "watch" {
+		return ks.applyToStrings(s, c)
+	}
 	if reply, known := ks.applyScripted(s); known {
 		return reply
 	}
-	if reply, known := ks.applyGeneric(s, low, high); known {
+	if reply, known := ks.applyGeneric(s, c.Low, c.High); known {
 		return reply
 	}
-	if reply, known := ks.applyToFields(s, low, high); known {
+	if reply, known := ks.applyToFields(s, c.Low, c.High); known {
 		return reply
 	}
 	if s.Argv[0][0] == 'x' {
@@ -177,8 +207,8 @@ func (ks *keyspace) apply(s *Statement, low, high int64) string {
 	switch s.Argv[0] {
 	case "lmove", "blmove":
 		return ks.moveElement(s)
-	case "blpop":
-		return ks.popFirstNonEmpty(s)
+	case "blpop", "brpop", "bzpopmin":
+		return ks.popFirstNonEmpty(s, c)
 	case "sunionstore", "sdiffstore":
 		return ks.combineSets(s)
 	}
@@ -238,7 +268,7 @@ func (ks *keyspace) applyGeneric(s *Statement, low, high int64) (reply string, k
 		return replyWrongType, true
 	case name == "dump": // the whole content, as a snapshot shows it
 		return v.kind + " " + join(v.members), true
-	case name == "rename" && v == nil:
+	case name == "rename" && v == nil, name == "move" && s.number(2) == s.DB:
 		return replyError, true
 	case name == "rename":
 		ks[key], ks[s.key(2)] = nil, v
@@ -295,15 +325,15 @@ func (ks *keyspace) moveElement(s *Statement) string {
 	return element.name
 }
 
-// popFirstNonEmpty runs a BLPOP that does not wait.
-func (ks *keyspace) popFirstNonEmpty(s *Statement) string {
-	for i := 1; i < len(s.Argv)-1; i++ {
-		switch list, ok := ks.open(s.key(i), "list"); {
-		case !ok:
-			return replyWrongType
-		case list != nil:
-			ks.save(s.key(i), "list", list[1:])
-			return s.Argv[i] + " " + list[0].name
+// popFirstNonEmpty runs a blocking pop that does not wait.
+func (ks *keyspace) popFirstNonEmpty(s *Statement, c *searchCall) string {
+	for _, key := range s.Argv[1 : len(s.Argv)-1] {
+		switch reply := ks.apply(&Statement{DB: s.DB, Argv: []string{s.Argv[0][1:], key, "1"}}, c); reply {
+		case replyWrongType:
+			return reply
+		case replyNil, "":
+		default:
+			return key + " " + reply
 		}
 	}
 	return replyNil

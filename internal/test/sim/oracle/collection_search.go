@@ -8,16 +8,18 @@ import (
 )
 
 // CollectionClients is the number of clients of a collection history.
-const CollectionClients = 4
+const CollectionClients = 5
 
 // MaxCollectionCalls is the maximum length of a collection history.
-const MaxCollectionCalls = 3 * 64
+const MaxCollectionCalls = 4 * 64
 
 // CollectionCall is a command, a transaction or a script on the keys of a collection history.
 type CollectionCall struct {
 	Client     int
 	Statements []Statement
 	Watched    bool            // it is a transaction after the client's WATCH
+	AddsWatch  bool            // it is a WATCH that keeps the client's earlier ones
+	Gated      bool            // it is a flush that waits for the requests in progress
 	After      *CollectionCall // the call before it in a pipeline, or nil
 
 	Began, Ended int64 // logical time; Ended is math.MaxInt64 without an answer
@@ -27,6 +29,8 @@ type CollectionCall struct {
 	ClockWasLatest bool // no core had passed Low at its start
 
 	Unknown  bool     // the outcome is unknown
+	Crashed  bool     // it is unknown because the router died, and it had not refused the call
+	Starved  bool     // it is a blocking command that got nothing
 	NoEffect bool     // the call certainly had no effect
 	Aborted  bool     // the transaction did not run because of WATCH
 	Answers  []string // by statement: see Statement.Answer
@@ -35,6 +39,18 @@ type CollectionCall struct {
 // Writes reports whether the call can change a key.
 func (c *CollectionCall) Writes() bool {
 	return slices.ContainsFunc(c.Statements, func(s Statement) bool { return s.Writes() })
+}
+
+// Has reports whether one of the call's statements has this name.
+func (c *CollectionCall) Has(name string) bool {
+	return slices.ContainsFunc(c.Statements, func(s Statement) bool { return s.Argv[0] == name })
+}
+
+func (c *CollectionCall) namedKeys() (set KeySet) {
+	for i := range c.Statements {
+		set |= c.Statements[i].namedKeys()
+	}
+	return set
 }
 
 func (c *CollectionCall) keys() (set KeySet) {
@@ -64,7 +80,10 @@ func (c *CollectionCall) String() string {
 }
 
 // CollectionHistory is the list of all calls on a set of keys that begin empty.
-type CollectionHistory struct{ Calls []*CollectionCall }
+type CollectionHistory struct {
+	Calls    []*CollectionCall
+	MaxValue int64 // bytes
+}
 
 // maxCollectionStates is the state budget of a search. Most searches need as many states as there are calls.
 const maxCollectionStates = 500_000
@@ -74,7 +93,8 @@ const maxCollectionStates = 500_000
 // never.
 //
 // A transaction after WATCH must abort if a watched key has changed. It may abort only if a write command ran
-// on that key, or may have run.
+// on that key, or may have run. A blocking command may starve only if each of its keys had nothing for it at
+// some moment.
 func (h *CollectionHistory) CheckLinearizable() error {
 	s := collectionSearch{seen: map[searchPlace]bool{}}
 	left := 0
@@ -82,19 +102,13 @@ func (h *CollectionHistory) CheckLinearizable() error {
 		if c.NoEffect || c.Unknown && !c.Writes() {
 			continue
 		}
-		s.calls = append(s.calls, searchCall{CollectionCall: c, keys: c.keys(), after: -1, excused: h.excusesAbort(c)})
+		s.calls = append(s.calls, searchCall{CollectionCall: c, keys: c.keys(), maxValue: h.MaxValue, excused: h.excusesAbort(c)})
 		if !c.Unknown {
 			left++
 		}
 	}
 	slices.SortStableFunc(s.calls, func(a, b searchCall) int { return cmp.Compare(a.Ended, b.Ended) })
-	for i := range s.calls {
-		before := s.calls[i].After
-		for before != nil && (before.Unknown || before.NoEffect) {
-			before = before.After
-		}
-		s.calls[i].after = slices.IndexFunc(s.calls, func(c searchCall) bool { return c.CollectionCall == before })
-	}
+	s.orderPipelines(h)
 	s.minLeft = left + 1
 	switch {
 	case s.searchFrom(&modelState{}, left):
@@ -106,21 +120,21 @@ func (h *CollectionHistory) CheckLinearizable() error {
 		s.stuck, &s.stuckKeys)
 }
 
-// splitBlockingPops replaces each BLPOP of two keys by a pop of the key that it served. A client that waits
+// splitBlockingPops replaces each pop of two keys by a pop of the key that it served. A client that waits
 // is served by the key that is filled first, as in Redis. If the outcome is unknown, either key may have
-// served it.
+// served it. If it starved, it did so on each key.
 func splitBlockingPops(calls []*CollectionCall) (split []*CollectionCall) {
 	for _, c := range calls {
 		s := c.Statements[0]
-		if s.Argv[0] != "blpop" || len(s.Argv) < 4 || c.NoEffect || !c.Unknown && c.Answers[0] == replyWrongType {
+		if !slices.Contains([]string{"blpop", "brpop", "bzpopmin"}, s.Argv[0]) || len(s.Argv) < 4 || c.NoEffect || !c.Unknown && c.Answers[0] == replyWrongType {
 			split = append(split, c)
 			continue
 		}
 		before := len(split)
 		for _, key := range s.Argv[1:3] {
-			if c.Unknown || strings.HasPrefix(c.Answers[0], key+" ") {
+			if c.Unknown || c.Starved || strings.HasPrefix(c.Answers[0], key+" ") {
 				one := *c
-				one.Statements = []Statement{{DB: s.DB, Argv: []string{"blpop", key, s.Argv[3]}}}
+				one.Statements = []Statement{{DB: s.DB, Argv: []string{s.Argv[0], key, s.Argv[3]}}}
 				split = append(split, &one)
 			}
 		}
@@ -137,15 +151,43 @@ func (h *CollectionHistory) excusesAbort(c *CollectionCall) bool {
 	if !c.Aborted {
 		return false
 	}
-	var watch *CollectionCall
-	for _, o := range h.Calls {
-		if o.Client == c.Client && o.Began < c.Began && o.Statements[0].Argv[0] == "watch" {
-			watch = o
+	for _, watch := range slices.Backward(h.Calls) {
+		if watch.Client != c.Client || watch.Began > c.Began || !watch.Has("watch") {
+			continue
+		}
+		excused := slices.ContainsFunc(h.Calls, func(o *CollectionCall) bool {
+			return (o.Unknown || o.NoEffect || o.Starved) && o.Writes() && o.Began < c.Ended && o.Ended > watch.Began && o.keys()&watch.keys() != 0
+		})
+		if excused || !watch.AddsWatch {
+			return excused
 		}
 	}
-	return watch != nil && slices.ContainsFunc(h.Calls, func(o *CollectionCall) bool {
-		return (o.Unknown || o.NoEffect) && o.Writes() && o.Began < c.Ended && o.Ended > watch.Began && o.keys()&watch.keys() != 0
+	return false
+}
+
+// mustFollow reports whether c can take effect only after p, an earlier call of its pipeline, as
+// docs/guarantees.md promises. Calls without a common key lose their order in a crash, and beside a flush
+// that bypasses the key queues.
+func (h *CollectionHistory) mustFollow(c, p *CollectionCall) bool {
+	if c.namedKeys()&p.namedKeys() != 0 {
+		return !p.Unknown || p.Crashed && c.Crashed
+	}
+	return !p.Unknown && !slices.ContainsFunc(h.Calls, func(o *CollectionCall) bool {
+		return o.Began < p.Ended && o.Ended > p.Began && !o.Gated && o.Has("flushdb")
 	})
+}
+
+// orderPipelines links the calls of each pipeline. s.calls must be in its final order.
+func (s *collectionSearch) orderPipelines(h *CollectionHistory) {
+	for i := range s.calls {
+		c := &s.calls[i]
+		for p := c.After; p != nil; p = p.After {
+			at := slices.IndexFunc(s.calls, func(o searchCall) bool { return o.CollectionCall == p })
+			if at >= 0 && h.mustFollow(c.CollectionCall, p) {
+				c.follows, s.calls[at].precedes = append(c.follows, at), true
+			}
+		}
+	}
 }
 
 // watchState is a client's WATCH. Each field is a bit set of keys.
@@ -165,9 +207,11 @@ type searchPlace struct {
 
 type searchCall struct {
 	*CollectionCall
-	keys    KeySet
-	after   int  // index of the call that must precede it, or -1
-	excused bool // see excusesAbort
+	keys     KeySet
+	maxValue int64
+	follows  []int // the calls of its pipeline that must take effect first
+	precedes bool  // another call follows it
+	excused  bool  // see excusesAbort
 }
 
 type collectionSearch struct {
@@ -207,7 +251,7 @@ func (s *collectionSearch) searchFrom(state *modelState, left int) bool {
 	}
 	for i := first; i < len(s.calls); i++ {
 		c := &s.calls[i]
-		if s.isDone(i) || c.Began > s.calls[first].Ended || c.after >= 0 && !s.isDone(c.after) {
+		if s.isDone(i) || c.Began > s.calls[first].Ended || slices.ContainsFunc(c.follows, func(p int) bool { return !s.isDone(p) }) {
 			continue
 		}
 		s.done[i/64] ^= 1 << (i % 64)
@@ -233,7 +277,7 @@ func (s *collectionSearch) tryCall(state *modelState, c *searchCall, left int) b
 	for k, v := range state.keys {
 		switch {
 		case keys>>k&1 == 0 || v == nil || v.minExpiry == 0:
-		case c.Low > v.maxExpiry && !c.Aborted: // an abort may have another cause, and shows no expiry
+		case c.Low > v.maxExpiry && !c.Aborted && !c.Starved: // these may have another cause, and show no expiry
 			must |= 1 << k
 		case max(c.High, c.Latest) >= v.minExpiry:
 			may |= 1 << k
@@ -247,7 +291,7 @@ func (s *collectionSearch) tryCall(state *modelState, c *searchCall, left int) b
 		next.expire(must | some)
 		if state.expiresInOrder(c, some, may&^some) && next.expireFields(c, keys, func(next *modelState) bool {
 			before := next.keys // an unknown call that changes nothing may as well run later, or never
-			return next.run(c) && !(c.Unknown && next.keys == before) && s.searchFrom(next, left)
+			return next.run(c) && !(c.Unknown && !c.precedes && next.keys == before) && s.searchFrom(next, left)
 		}) {
 			return true
 		}
@@ -304,15 +348,23 @@ func (m *modelState) run(c *searchCall) bool {
 			return false
 		}
 	}
-	if c.Endless() {
+	if c.Has("spin") { // it cannot end by itself, and so must never have an effect
 		return false
+	}
+	if c.Starved { // a key of another type does not wake a client
+		keys := m.keys
+		reply := keys.apply(&c.Statements[0], c)
+		return reply == replyNil || reply == replyWrongType
 	}
 	for i := range c.Statements {
 		s, before := &c.Statements[i], m.keys
-		if reply := m.keys.apply(s, c.Low, c.High); !c.Unknown && (i >= len(c.Answers) || withoutWindows(reply) != c.Answers[i]) {
+		reply := m.keys.apply(s, c)
+		if !c.Unknown && (i >= len(c.Answers) || reply != c.Answers[i] && withoutWindows(reply) != c.Answers[i]) {
 			return false
 		}
-		if s.Argv[0] == "watch" {
+		if c.AddsWatch {
+			m.watches[c.Client].keys |= s.Keys()
+		} else if s.Argv[0] == "watch" {
 			m.watches[c.Client] = watchState{keys: s.Keys()}
 		}
 		if s.Writes() {

@@ -9,9 +9,10 @@ import (
 
 // parseCollectionHistory reads calls of the form "client began ended command = answer". Logical time is also
 // expiry time. The answer "?" is an unknown outcome, and a command that begins with "exec" follows a WATCH.
-// Semicolons separate the statements of a script, and their answers.
+// Semicolons separate the statements of a script, and their answers. "??" is unknown after a crash, and a
+// command that begins with "then" is pipelined behind the previous one.
 func parseCollectionHistory(text string) *CollectionHistory {
-	h := &CollectionHistory{}
+	h := &CollectionHistory{MaxValue: 100}
 	for line := range strings.SplitSeq(text, ",") {
 		request, answer, _ := strings.Cut(line, " = ")
 		words := strings.Fields(request)
@@ -20,8 +21,11 @@ func parseCollectionHistory(text string) *CollectionHistory {
 		argv := words[3:]
 		if c.Watched = argv[0] == "exec"; c.Watched {
 			argv = argv[1:]
+		} else if argv[0] == "then" {
+			argv, c.After, c.AddsWatch = argv[1:], h.Calls[len(h.Calls)-1], argv[1] == "watch"
 		}
-		if c.Unknown, c.Aborted = answer == "?", answer == "aborted"; c.Unknown {
+		c.Crashed, c.Starved = answer == "??", answer == "timeout"
+		if c.Unknown, c.Aborted = answer == "?" || c.Crashed, answer == "aborted"; c.Unknown {
 			c.Ended = math.MaxInt64
 		}
 		for text := range strings.SplitSeq(strings.Join(argv, " "), ";") {
@@ -35,6 +39,8 @@ func parseCollectionHistory(text string) *CollectionHistory {
 
 func TestCollectionHistories(t *testing.T) {
 	const push = "0 1 2 rpush c0 x y = 2,"
+	const both = "0 1 2 mset cg 1 ch 1 = OK,"
+	const reversed = ", 1 3 4 get ch = y, 1 5 6 get cg = nil"
 	const ttls = push + "0 3 4 set c1 x; pexpire c0 10; pexpire c1 20 = OK; 1; 1,"
 	for _, c := range []struct {
 		name, history string
@@ -58,6 +64,21 @@ func TestCollectionHistories(t *testing.T) {
 		{"an endless script has an effect", "0 1 0 incr c3; spin = ?, 1 2 3 get c3 = 1", false},
 		{"keys expire in order", ttls + "0 5 40 type c0; type c1 = none; string", true},
 		{"keys expire out of order", ttls + "0 5 40 type c0; type c1 = list; none", false},
+		{"an acknowledged MSET is gone", both + "0 3 4 mset cg 2 ch 2 = OK, 1 5 6 mget cg ch = 1 1", false},
+		{"a concurrent MSET", both + "0 3 7 mset cg 2 ch 2 = OK, 1 5 6 mget cg ch = 1 1", true},
+		{"half an MSET", both + "0 3 7 mset cg 2 ch 2 = OK, 1 5 6 mget cg ch = 1 2", false},
+		{"half an unknown MSET", both + "0 3 0 mset cg 2 ch 2 = ?, 1 5 6 mget cg ch = 2 1", false},
+		{"an unknown INCR runs twice", both + "0 3 0 incr cg = ?, 1 4 5 incr cg = 3, 1 6 7 incr cg = 5", false},
+		{"a far expiry", both + "0 3 4 expire cg 30000000000; pttl cg = 1; 30000000000000", true},
+		{"a missed write of the same value", both + "1 3 4 watch cg = OK, 0 5 6 set cg 1 = OK, 1 7 8 exec get cg = 1", false},
+		{"a second WATCH ends the first", "1 1 2 watch cg = OK, 1 3 4 then watch ch = OK, 0 5 6 incr cg = 1, 1 7 8 exec get cg = 1", false},
+		{"writes of two clients in any order", "0 1 7 set cg x = OK, 2 2 8 set ch y = OK" + reversed, true},
+		{"a pipeline out of order", "0 1 7 set cg x = OK, 0 2 8 then set ch y = OK" + reversed, false},
+		{"a crash leaves a later write", "0 1 0 set cg x = ??, 0 2 0 then set ch y = ??" + reversed, true},
+		{"a crash leaves a later write of one key", "0 1 0 mset cg x ch x = ??, 0 2 0 then set ch y = ??" + reversed, false},
+		{"a timeout beside an element", push + "1 3 6 blpop c1 c0 1 = timeout", false},
+		{"a timeout after another client's pop", push + "1 3 6 blpop c1 c0 1 = timeout, 2 4 5 lpop c0 2 = x y", true},
+		{"a job and its key", "0 1 2 addjob cg v c1 = 1 nil 1 1, 1 3 4 takejob c1 c2; get ch = v1 v; nil", true},
 	} {
 		if err := parseCollectionHistory(c.history).CheckLinearizable(); (err == nil) != c.valid {
 			t.Errorf("%s: %v", c.name, err)

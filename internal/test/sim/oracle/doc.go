@@ -8,7 +8,7 @@
 // linearization (search.go); porcupine is used only in a test, to cross-check that search. Writes that a
 // client pipelined must take effect in their order, and its reads must see the writes that it sent before.
 //
-// All other commands, transactions and scripts are checked together (multi_key.go). There the store's own
-// functions define the effect of a command, and the check is that each took effect atomically, in some
-// order, and was not lost.
+// All other commands, transactions and scripts are checked together, by one search over several keys
+// (collection_search.go). Collections have their own models too. For the many commands on strings, the
+// store's functions define the effect, and the check is that each took effect once and atomically.
 package oracle

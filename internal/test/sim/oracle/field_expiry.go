@@ -147,7 +147,7 @@ func (m *modelState) expireFields(c *searchCall, keys KeySet, try func(*modelSta
 // that ended before c, if the reply depends on one of their fields. A field that no client has seen expire
 // returns if the router restarts with an earlier clock.
 func (c *searchCall) passedWindows(fields []member) (passed []window) {
-	if c.Aborted {
+	if c.Aborted || c.Starved {
 		return nil // its commands did not run
 	}
 	ended := func(field member) bool {

@@ -1,7 +1,6 @@
 package oracle
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -15,11 +14,12 @@ import (
 //	scan        lists the database in pages of one key
 
 // KeySet is a bit set of the keys of a collection history.
-type KeySet uint32
+type KeySet uint64
 
 const (
 	firstDatabase KeySet = 1<<DatabaseKeys - 1
-	firstCounters        = firstDatabase &^ (1<<CollectionKeys - 1)
+	firstCounters KeySet = (1<<Counters - 1) << CollectionKeys
+	firstStrings  KeySet = (1<<StringKeys - 1) << (CollectionKeys + Counters)
 )
 
 // Swapped returns the keys of the same names in the other database.
@@ -36,11 +36,6 @@ func NextCounter(key string, value int) string {
 // Lists reports whether the statement depends on all keys of its database.
 func (s *Statement) Lists() bool {
 	return s.Argv[0] == "keys" || s.Argv[0] == "scan" || s.Argv[0] == "dbsize"
-}
-
-// Endless reports whether the call cannot end by itself, and so must never have an effect.
-func (c *CollectionCall) Endless() bool {
-	return slices.ContainsFunc(c.Statements, func(s Statement) bool { return s.Argv[0] == "spin" })
 }
 
 // applyScripted runs a statement of a script or a command on a string, and reports whether s is one.

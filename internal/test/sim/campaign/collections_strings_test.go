@@ -5,18 +5,19 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
 // TestEveryCommandIsDrawn checks that the simulator covers every command, including newly added ones.
 func TestEveryCommandIsDrawn(t *testing.T) {
-	d := commandGenerator{rng: rand.New(rand.NewPCG(1, 1)), first: multiKeyDB}
+	g := collectionGenerator{rng: rand.New(rand.NewPCG(1, 1))}
 	drawn := map[*command.Command]bool{}
 	for range 5000 {
-		p, _, _ := d.drawStatement(true)
-		drawn[p.Cmd] = true
+		cmd, _ := oracle.LookUp(g.drawStringCommand().Argv)
+		drawn[cmd] = true
 	}
 	for _, c := range stringCommands {
-		if !drawn[c] && c != command.IdleTime && c != command.Stamp { // their replies contain a time
+		if !drawn[c] {
 			t.Errorf("%s is never generated with valid arguments", c.Name)
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"sync"
 	"syscall"
 	"time"
@@ -48,16 +47,11 @@ const volumeSize = "1g"
 
 // newCluster prepares three routers and four servers below dir. The caller closes it.
 func newCluster(b testbed.Binaries, dir string) (*cluster, error) {
-	group, err := testbed.NewGroup(b, dir)
+	group, err := testbed.New(testbed.Config{Binaries: b, Dir: dir, Routers: 3, Proxied: true})
 	if err != nil {
 		return nil, err
 	}
-	spare := &testbed.Program{Name: fmt.Sprint("server-", servers-1), Binary: b.Server, Args: slices.Clone(group.Servers[0].Args)}
-	spare.Args[slices.Index(spare.Args, "--number")+1] = strconv.Itoa(servers - 1)
-	group.Servers = append(group.Servers, spare)
-	for _, p := range group.Servers {
-		p.Args[slices.Index(p.Args, "--ops")+1] = testbed.FreePort().String()
-	}
+	group.AddServer()
 	c := &cluster{Processes: group, binaries: b, dir: dir, claimed: map[string]bool{}}
 	for number, p := range group.Programs() {
 		n := &node{Program: p, number: number, volume: filepath.Join(dir, p.Name)}

@@ -46,20 +46,20 @@ type filledStore struct {
 // The processes get memory limits, so that their caches are full when the warm-up ends.
 func (s *settings) withFilledStore(ctx context.Context, b testbed.Binaries, dir, name string, routers int, slots []slot,
 	use func(*filledStore) error, routerFlags ...string) (err error) {
-	st, err := startEmptyStore(ctx, name, dir, func(dir string) *testbed.Processes {
-		all := testbed.NewDirect(b, dir, routers, slices.Concat(deployedBudgets, routerFlags)...)
-		for _, p := range all.Routers {
-			p.Env = []string{fmt.Sprint("GOMEMLIMIT=", deployedMemory*8/10)} // as the router sets it in a container
-		}
-		for _, p := range all.Servers {
-			p.Args = append(p.Args, "--memory-limit", "256MiB")
-		}
-		return all
-	})
+	st, err := newStore(name, testbed.Config{Binaries: b, Dir: dir, Routers: routers, Flags: slices.Concat(deployedBudgets, routerFlags)})
 	if err != nil {
 		return err
 	}
 	defer func() { st.close(); err = errors.Join(err, st.save(s.Report)) }()
+	for _, p := range st.Routers {
+		p.Env = []string{fmt.Sprint("GOMEMLIMIT=", deployedMemory*8/10)} // as the router sets it in a container
+	}
+	for _, p := range st.Servers {
+		p.Args = append(p.Args, "--memory-limit", "256MiB")
+	}
+	if err := st.StartInSync(ctx); err != nil {
+		return st.nameError(err)
+	}
 	st.limit = deployedMemory
 	f := &filledStore{store: st, db: st.connect(), slots: slots}
 	defer f.db.Close()

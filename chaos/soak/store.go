@@ -10,7 +10,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/distributedstorage/ds/chaos/harness"
 	"github.com/distributedstorage/ds/internal/test/load"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -41,19 +40,14 @@ type store struct {
 	failovers  int
 }
 
-// startEmptyStore starts the processes that define returns for a new directory below dir. The caller closes
-// the store.
-func startEmptyStore(ctx context.Context, name, dir string, define func(dir string) *testbed.Processes) (*store, error) {
-	dir, err := os.MkdirTemp(dir, "store-")
-	if err != nil {
+// newStore defines a store in a new directory below c.Dir. The caller starts and closes it.
+func newStore(name string, c testbed.Config) (s *store, err error) {
+	if c.Dir, err = os.MkdirTemp(c.Dir, "store-"); err != nil {
 		return nil, err
 	}
-	s := &store{Processes: define(dir), name: name, limit: routerLimit, series: map[string][]point{}, stopLoad: func() {}}
-	if err := harness.Start(ctx, s.Processes, waitTimeout); err != nil {
-		defer s.close()
-		return nil, fmt.Errorf("starting %s: %w", s.name, err)
-	}
-	return s, nil
+	s = &store{name: name, limit: routerLimit, series: map[string][]point{}, stopLoad: func() {}}
+	s.Processes, err = testbed.New(c)
+	return s, err
 }
 
 // startStore starts a store on empty volumes below dir, and its clients. The caller closes it.
@@ -62,9 +56,13 @@ func startStore(ctx context.Context, b testbed.Binaries, dir string, routers, ra
 	if routers > 1 {
 		name = "three routers"
 	}
-	s, err := startEmptyStore(ctx, name, dir, func(dir string) *testbed.Processes { return testbed.NewDirect(b, dir, routers) })
+	s, err := newStore(name, testbed.Config{Binaries: b, Dir: dir, Routers: routers})
 	if err != nil {
 		return nil, err
+	}
+	if err := s.StartInSync(ctx); err != nil {
+		s.close()
+		return nil, s.nameError(err)
 	}
 	s.tally.lastServed = time.Now()
 	ctx, cancel := context.WithCancel(ctx)

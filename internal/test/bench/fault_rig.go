@@ -72,18 +72,13 @@ type faultRig struct {
 // startFaultRig starts a store with budgets large enough for all hints of a benchmark, and writes the
 // clients' keys.
 func startFaultRig(ctx context.Context, f *settings, dir string) (*faultRig, error) {
-	processes, err := testbed.NewProcesses(f.store, dir, "--table-budget", "1GiB", "--journal-budget", "4GiB",
-		// Outgoing connections use 127.0.0.1, so none of them can take this port while the router restarts.
-		"--clients", fmt.Sprint("127.0.0.2:", testbed.FreePort().Port()))
+	processes, err := testbed.New(testbed.Config{Binaries: f.store, Dir: dir, Proxied: true, Flags: []string{"--table-budget", "1GiB", "--journal-budget", "4GiB"}})
 	if err != nil {
 		return nil, err
 	}
 	s := &faultRig{settings: f, Processes: processes}
 	s.admin = redis.NewClient(&redis.Options{Addr: s.Clients(), DisableIdentity: true})
-	if err = s.Start(ctx); err == nil {
-		err = s.awaitInSync(ctx)
-	}
-	if err == nil {
+	if err = s.StartInSync(ctx); err == nil {
 		_, err = load.Run(s.plan("SET"))
 	}
 	if err != nil {

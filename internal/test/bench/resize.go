@@ -33,7 +33,7 @@ var resizeSteps = []resizeStep{
 // and any error aborts the benchmark. Other clients record a history for package check.
 func measureResize(ctx context.Context, s *faultRig) error {
 	for _, p := range s.Servers { // bypass the proxy, which would be the bottleneck with ten links
-		p.Args[1] = s.Port
+		p.SetFlag("--router", s.Router.Flag("--servers"))
 		if err := errors.Join(p.Stop(), p.Start(), s.awaitInSync(ctx)); err != nil {
 			return err
 		}

@@ -60,7 +60,6 @@ func measureRestarts(ctx context.Context, s *faultRig) error {
 
 // restartRouter restarts the router gracefully, and returns when its client port closed and reopened.
 func (s *faultRig) restartRouter(ctx context.Context, clock *history.Recorder) (closed, open time.Duration, err error) {
-	s.Disconnect()
 	stopped := make(chan error, 1)
 	go func() { stopped <- s.Router.Stop() }()
 	for isListening(s.Direct) && err == nil {

@@ -53,7 +53,7 @@ func TestBackupsWhileAllAreKilled(t *testing.T) {
 			s.start(i)
 			s.awaitInSync()
 		}
-		s.KillRouter()
+		s.Router.Kill()
 		s.startRouter()
 		<-made
 		<-made

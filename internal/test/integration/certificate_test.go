@@ -39,10 +39,8 @@ func TestExpiredCertificateIsReported(t *testing.T) {
 	t.Parallel()
 	file := writeExpiredCertificate(t)
 	flags := []string{"--tls-port", "127.0.0.1:0", "--tls-cert-file", file, "--tls-key-file", file}
-	for _, create := range []func(testbed.Binaries, string, ...string) (*testbed.Processes, error){
-		testbed.NewProcesses, testbed.NewGroup,
-	} {
-		store, err := create(binaries, t.TempDir(), flags...)
+	for _, routers := range []int{1, 3} {
+		store, err := testbed.New(testbed.Config{Binaries: binaries, Dir: t.TempDir(), Routers: routers, Flags: flags})
 		must(t, err)
 		defer store.Close()
 		store.Servers = nil
@@ -50,7 +48,7 @@ func TestExpiredCertificateIsReported(t *testing.T) {
 		must(t, s.Start(s.ctx))
 		for _, p := range s.Routers {
 			s.awaitLog(p, "expired on")
-			ops := p.Args[len(p.Args)-1]
+			ops := p.Flag("--ops")
 			for route, want := range map[string]string{"/healthz": "expired on", "/livez": "ok\n", "/serving": "ok\n"} {
 				s.until(route+" says "+want, func(context.Context) (bool, string) {
 					body := fetchBody("http://" + ops + route)

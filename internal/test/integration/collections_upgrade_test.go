@@ -103,7 +103,6 @@ func TestLastReleaseAndFirstCollection(t *testing.T) {
 		s.Servers[1].Binary, s.Servers[1].Dir = binary, volume
 		s.start(1)
 
-		s.Disconnect()
 		must(s.T, s.Router.Stop())
 		s.wantRefusedVolume(s.Router, old.Router)
 		s.startRouter()

@@ -32,7 +32,7 @@ func TestFlushWhileReplicasAreDown(t *testing.T) {
 		set("buffered")
 		must(s.T, db.FlushDB(s.ctx).Err())
 		set("after")
-		s.KillRouter()
+		s.Router.Kill()
 		s.startRouter()
 		s.start(0)
 		s.awaitState(0, "in-sync")

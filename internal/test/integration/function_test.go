@@ -17,7 +17,7 @@ func TestCodeAndSwapsOutliveTheRouter(t *testing.T) {
 	t.Run("one router", func(t *testing.T) {
 		runScenario(t, func(s *scenario) {
 			changeAndKill(s, func() {
-				s.KillRouter()
+				s.Router.Kill()
 				s.startRouter()
 			})
 		})

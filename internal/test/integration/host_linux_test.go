@@ -40,7 +40,7 @@ var zeroSizeStatfs = "statfs:poke_exit=@arg2=" + strings.Repeat("00", 56)
 func TestFailingSystemCalls(t *testing.T) {
 	strace := difftest.Need(t, "strace", "strace")
 	runScenario(t, func(s *scenario) {
-		s.KillRouter()
+		s.Router.Kill()
 		s.injectSyscallFaults(strace, s.Router, "io_getevents:error=EPERM", "epoll_ctl:error=ENOSPC:when=20+10", "fdatasync:error=EINTR:when=2+3", zeroSizeStatfs)
 		// strace counts calls per thread, so now and then the injected ENOSPC hits a call that the startup
 		// needs. The router is right to exit then, and a supervisor would restart it.

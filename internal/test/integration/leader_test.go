@@ -37,7 +37,7 @@ func startGroup(t *testing.T) *testbed.Processes {
 // startSerialGroup is like startGroup, but does not mark the test as parallel.
 func startSerialGroup(t *testing.T) *testbed.Processes {
 	t.Helper()
-	store, err := testbed.NewGroup(binaries, t.TempDir(), timings...)
+	store, err := testbed.New(testbed.Config{Binaries: binaries, Dir: t.TempDir(), Routers: 3, Proxied: true, Flags: timings})
 	must(t, err)
 	must(t, store.Start(context.Background()))
 	return store

@@ -146,7 +146,7 @@ func TestServersShareAFullDisk(t *testing.T) {
 func (s *scenario) moveRouter(mib int) {
 	s.Helper()
 	s.stopLoad()
-	s.KillRouter()
+	s.Router.Kill()
 	must(s.T, os.Rename(s.Router.Dir, s.Router.Dir+"-old"))
 	mount(s.T, s.Router.Dir, mib)
 	must(s.T, os.RemoveAll(s.Router.Dir+"-old/ballast")) // it would fill a small disk
@@ -161,12 +161,12 @@ func TestRouterStartsOnAFullDisk(t *testing.T) {
 		s.startRouter()
 		s.awaitInSync()
 		s.startLoad()
-		s.KillRouter()
+		s.Router.Kill()
 		for range 3 {
 			fill(s.T, s.Router.Dir, 0)
 			s.startRouter()
 			s.awaitProgress()
-			s.KillRouter()
+			s.Router.Kill()
 		}
 		s.startRouter()
 	})
@@ -210,7 +210,7 @@ func TestBufferFillsTheRoutersDisk(t *testing.T) {
 		if taken < 50 || refused == nil || !strings.HasPrefix(refused.Error(), "BUSY") {
 			s.Fatalf("%d values were taken, then: %v", taken, refused)
 		}
-		s.KillRouter()
+		s.Router.Kill()
 		s.startRouter()
 		s.start(0, 1, 2)
 		s.awaitInSync()
@@ -311,7 +311,7 @@ func TestRouterOutOfMemory(t *testing.T) {
 		if s.Router.Running() {
 			s.Log("the process survived the memory limit")
 		}
-		s.KillRouter()
+		s.Router.Kill()
 		s.startRouter()
 		s.awaitProgress()
 		s.start(0)

@@ -80,7 +80,6 @@ func (s *scenario) replaceServers(b testbed.Binaries) {
 
 func (s *scenario) replaceRouter(b testbed.Binaries) {
 	s.Helper()
-	s.Disconnect()
 	must(s.T, s.Router.Stop())
 	s.Router.Binary = b.Router
 	s.startRouter()

@@ -73,7 +73,7 @@ func TestLastReleaseIsResized(t *testing.T) {
 	s := &scenario{T: t, ctx: context.Background(), recorder: history.NewRecorder()}
 	defer s.dumpLogs()
 	for _, programs := range []testbed.Binaries{old, binaries} {
-		store, err := testbed.NewProcesses(programs, dir, timings...)
+		store, err := testbed.New(testbed.Config{Binaries: programs, Dir: dir, Proxied: true, Flags: timings})
 		must(t, err)
 		s.continueOn(store)
 		if s.awaitProgress(); programs == old {
@@ -83,7 +83,7 @@ func TestLastReleaseIsResized(t *testing.T) {
 	}
 	must(t, s.Grow(4))
 	s.resize("4", func() {
-		s.KillRouter()
+		s.Router.Kill()
 		s.startRouter()
 	})
 	s.verify()

@@ -22,7 +22,7 @@ func TestLastReleaseBecomesGroup(t *testing.T) {
 	old := binariesOf(lastRelease(t))
 	t.Parallel()
 	dir := t.TempDir()
-	one, err := testbed.NewProcesses(old, dir, timings...)
+	one, err := testbed.New(testbed.Config{Binaries: old, Dir: dir, Proxied: true, Flags: timings})
 	must(t, err)
 	s := &scenario{T: t, ctx: context.Background(), recorder: history.NewRecorder()}
 	defer s.dumpLogs()
@@ -34,7 +34,7 @@ func TestLastReleaseBecomesGroup(t *testing.T) {
 	s.stopLoad()
 	must(t, s.Stop())
 
-	three, err := testbed.NewGroup(binaries, dir, timings...)
+	three, err := testbed.New(testbed.Config{Binaries: binaries, Dir: dir, Routers: 3, Proxied: true, Flags: timings})
 	must(t, err)
 	three.Routers[0].Dir = one.Router.Dir
 	s.continueOn(three)
@@ -48,7 +48,7 @@ func TestLastReleaseBecomesGroup(t *testing.T) {
 	}
 	must(t, s.Stop())
 
-	again, err := testbed.NewProcesses(binaries, dir, append(slices.Clone(timings), "--alone")...)
+	again, err := testbed.New(testbed.Config{Binaries: binaries, Dir: dir, Proxied: true, Flags: append(slices.Clone(timings), "--alone")})
 	must(t, err)
 	again.Router.Dir = last.Dir
 	s.continueOn(again)
@@ -93,7 +93,7 @@ func TestTwoVolumesAreWiped(t *testing.T) {
 			return strings.Contains(err.Error(), "LOADING"), err.Error()
 		})
 		for _, p := range s.Routers {
-			out, _ := exec.CommandContext(s.ctx, binaries.Dsctl, "--json", "status", "--ops", p.Args[len(p.Args)-1]).Output()
+			out, _ := exec.CommandContext(s.ctx, binaries.Dsctl, "--json", "status", "--ops", p.Flag("--ops")).Output()
 			if !strings.Contains(string(out), `"level"`) || strings.Contains(string(out), `"level": "good"`) {
 				s.Errorf("%s says of a store whose volumes are lost: %s", p.Name, out)
 			}

@@ -100,7 +100,7 @@ func (s *scenario) checkSampleTypes() {
 func startSampleStore(t *testing.T, b testbed.Binaries, dir string) *scenario {
 	t.Helper()
 	// 4 MiB is the default of a router with 128 MiB, and of package embed.
-	store, err := testbed.NewGroup(b, dir, append([]string{"--max-value", "4MiB"}, timings...)...)
+	store, err := testbed.New(testbed.Config{Binaries: b, Dir: dir, Routers: 3, Proxied: true, Flags: append([]string{"--max-value", "4MiB"}, timings...)})
 	must(t, err)
 	s := &scenario{T: t, Processes: store, ctx: context.Background(), client: load.Client(store.Clients(), 0)}
 	t.Cleanup(func() { s.dumpLogs(); s.client.Close(); store.Close() })

@@ -101,7 +101,7 @@ var timings = []string{"--deadline", "400ms", "--heartbeat", "100ms", "--away-af
 // startStore starts a store on empty volumes.
 func startStore(t *testing.T, b testbed.Binaries, settings []string) *testbed.Processes {
 	t.Helper()
-	store, err := testbed.NewProcesses(b, t.TempDir(), slices.Concat(timings, settings)...)
+	store, err := testbed.New(testbed.Config{Binaries: b, Dir: t.TempDir(), Proxied: true, Flags: slices.Concat(timings, settings)})
 	must(t, err)
 	must(t, store.Start(context.Background()))
 	return store

@@ -30,8 +30,7 @@ func TestTLS(t *testing.T) {
 	must(t, err)
 	_, err = certs.Generate(other, []string{"localhost"})
 	must(t, err)
-	s, err := testbed.NewProcesses(binaries, dir, "--tls-port", "127.0.0.1:0",
-		"--tls-cert-file", in(certs.CertFile), "--tls-key-file", in(certs.KeyFile), "--tls-ca-cert-file", in(certs.CAFile))
+	s, err := testbed.New(testbed.Config{Binaries: binaries, Dir: dir, Proxied: true, Flags: []string{"--tls-port", "127.0.0.1:0", "--tls-cert-file", in(certs.CertFile), "--tls-key-file", in(certs.KeyFile), "--tls-ca-cert-file", in(certs.CAFile)}})
 	must(t, err)
 	defer s.Close()
 	for _, p := range s.Servers {
@@ -72,7 +71,7 @@ func TestTLSOfThreeRouters(t *testing.T) {
 	in := func(name string) string { return filepath.Join(dir, name) }
 	_, err := certs.Generate(dir, []string{"127.0.0.1"})
 	must(t, err)
-	s, err := testbed.NewGroup(binaries, dir, append(slices.Clone(timings), "--tls-links", "--tls-cert-file", in(certs.CertFile), "--tls-key-file", in(certs.KeyFile))...)
+	s, err := testbed.New(testbed.Config{Binaries: binaries, Dir: dir, Routers: 3, Proxied: true, Flags: append(slices.Clone(timings), "--tls-links", "--tls-cert-file", in(certs.CertFile), "--tls-key-file", in(certs.KeyFile))})
 	must(t, err)
 	defer s.Close()
 	var clients []*redis.Client

@@ -23,7 +23,9 @@ func startSizedStore(t *testing.T, routers, mib int, settings ...string) *scenar
 		settings = append(settings, fmt.Sprintf("--%s=%dMiB", name, mib/divisor))
 	}
 	settings = append(settings, "--transaction-budget", map[int]string{256: "96MiB", 1024: "512MiB"}[mib])
-	s := &scenario{T: t, ctx: context.Background(), Processes: testbed.NewDirect(binaries, t.TempDir(), routers, settings...)}
+	store, err := testbed.New(testbed.Config{Binaries: binaries, Dir: t.TempDir(), Routers: routers, Flags: settings})
+	must(t, err)
+	s := &scenario{T: t, ctx: context.Background(), Processes: store}
 	for _, p := range s.Routers {
 		p.Env = []string{fmt.Sprintf("GOMEMLIMIT=%dMiB", mib*8/10)}
 	}

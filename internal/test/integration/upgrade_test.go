@@ -20,7 +20,7 @@ func TestThreeRoutersUpgradeAndBack(t *testing.T) {
 		t.Skip("that release has one router")
 	}
 	t.Parallel()
-	store, err := testbed.NewGroup(old, t.TempDir(), timings...)
+	store, err := testbed.New(testbed.Config{Binaries: old, Dir: t.TempDir(), Routers: 3, Proxied: true, Flags: timings})
 	must(t, err)
 	must(t, store.Start(context.Background()))
 	runOn(t, store, func(s *scenario) {

@@ -116,7 +116,7 @@ func installedApplications(t *testing.T) (installed []application) {
 
 // startGroup starts three routers and their servers as processes, and returns a client of a follower.
 func startGroup(t *testing.T) (*testbed.Processes, *redis.Client) {
-	store, err := testbed.NewGroup(buildBinaries(t), t.TempDir())
+	store, err := testbed.New(testbed.Config{Binaries: buildBinaries(t), Dir: t.TempDir(), Routers: 3, Proxied: true})
 	check(t, err)
 	t.Cleanup(store.Close)
 	check(t, store.Start(t.Context()))

@@ -42,7 +42,8 @@ func TestBacklog(t *testing.T) {
 }
 
 func startDirect(t *testing.T, routers int) *testbed.Processes {
-	store := testbed.NewDirect(buildBinaries(t), t.TempDir(), routers)
+	store, err := testbed.New(testbed.Config{Binaries: buildBinaries(t), Dir: t.TempDir(), Routers: routers})
+	check(t, err)
 	t.Cleanup(store.Close)
 	check(t, store.Start(t.Context()))
 	db := redis.NewClient(&redis.Options{Addr: store.Router.Flag("--clients")})

@@ -25,7 +25,8 @@ func TestClusterCost(t *testing.T) {
 	difftest.Need(t, "redis-benchmark", "redis-tools")
 	var leaders [2]*redis.Client
 	for i, flags := range [][]string{nil, {"--cluster", "--announce", "a,b,c"}} {
-		store := testbed.NewDirect(buildBinaries(t), t.TempDir(), 3, flags...)
+		store, err := testbed.New(testbed.Config{Binaries: buildBinaries(t), Dir: t.TempDir(), Routers: 3, Flags: flags})
+		check(t, err)
 		t.Cleanup(store.Close)
 		check(t, store.Start(t.Context()))
 		leaders[i] = redis.NewClient(&redis.Options{Addr: awaitLeader(t, store).Flag("--clients")})

@@ -212,7 +212,8 @@ func checkIsolation(t *testing.T, ours trio) {
 // startRouterTrio starts a store whose routers have the same ports at three loopback addresses. Router 0
 // leads.
 func startRouterTrio(t *testing.T) (at trio) {
-	store := testbed.NewDirect(buildBinaries(t), t.TempDir(), 3, "--cluster")
+	store, err := testbed.New(testbed.Config{Binaries: buildBinaries(t), Dir: t.TempDir(), Routers: 3, Flags: []string{"--cluster"}})
+	check(t, err)
 	t.Cleanup(store.Close)
 	port := func() string { return strconv.Itoa(int(testbed.FreePort().Port())) }
 	clients, sentinel := port(), port()

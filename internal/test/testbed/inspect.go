@@ -44,6 +44,9 @@ func (p *Program) Flag(name string) string {
 	return ""
 }
 
+// SetFlag changes the value of one of the program's flags, from its next start.
+func (p *Program) SetFlag(name, value string) { p.Args[slices.Index(p.Args, name)+1] = value }
+
 // PeakMemory returns the peak resident memory of the process, in bytes.
 func (p *Program) PeakMemory() (int, error) {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Pid()))

@@ -77,7 +77,7 @@ func (l *logBuffer) waitFor(ctx context.Context, mark int, text string, exited <
 		case <-exited:
 			last = true
 		case <-ctx.Done():
-			return "", ctx.Err()
+			return "", context.Cause(ctx)
 		}
 	}
 }

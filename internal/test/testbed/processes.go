@@ -1,16 +1,16 @@
 package testbed
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
+	"github.com/distributedstorage/ds/internal/test/load"
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
@@ -20,150 +20,166 @@ const (
 	Replicas = 2
 )
 
-// startTimeout bounds the wait for a process to start on a slow machine. It is not a performance
-// requirement.
-const startTimeout = 60 * time.Second
-
-// Processes is a store made of local processes. Clients and servers reach the router through fault proxies,
-// whose addresses stay the same when the router restarts on other ports.
-type Processes struct {
-	ClientProxy   *faultproxy.Proxy // between clients and the router
-	Links         [Servers]*faultproxy.Proxy
-	Router        *Program
-	Routers       []*Program // Router alone, or all three
-	Servers       []*Program
-	Direct        string // the router's current client address, bypassing the proxy
-	Port          string // its address for servers
-	Ops           string // its HTTP address
-	args          []string
-	clients       []string                // client addresses, with NewGroup or NewDirect
-	PeerProxies   [3][3]*faultproxy.Proxy // NewGroup: [from][to] between routers
-	ServerProxies [3]*faultproxy.Proxy    // NewGroup: from the servers to each router
+// Config describes a store of local processes.
+type Config struct {
+	Binaries Binaries
+	Dir      string   // parent of the data directories
+	Routers  int      // 1 (the default) or 3
+	Servers  int      // the default is the constant Servers
+	Flags    []string // additional router flags
+	Proxied  bool     // put fault proxies into the links
 }
 
-// NewProcesses defines a store with empty data directories below dir. It starts nothing. The settings are
-// additional router flags.
-func NewProcesses(b Binaries, dir string, settings ...string) (*Processes, error) {
-	secret := filepath.Join(dir, "secret")
-	s := &Processes{
-		Router: &Program{Name: "router", Binary: b.Router, Dir: filepath.Join(dir, "router")},
-		args: append([]string{"--servers", "127.0.0.1:0", "--clients", "127.0.0.1:0", "--secret-file", secret,
-			"--number-of-servers", strconv.Itoa(Servers), "--duplication", strconv.Itoa(Replicas - 1)}, settings...),
-	}
-	s.Routers = []*Program{s.Router}
-	var err error
-	if s.ClientProxy, err = faultproxy.New(); err != nil {
-		return nil, err
-	}
-	for i := range s.Links {
-		if s.Links[i], err = faultproxy.New(); err != nil {
-			return nil, err
+// Processes is a store made of local processes. They keep their addresses when they restart.
+type Processes struct {
+	Routers []*Program
+	Servers []*Program
+	Router  *Program // the first router
+	Direct  string   // its client address, bypassing the proxy
+	Ops     string   // its HTTP address
+
+	// The proxies of a store with one router.
+	ClientProxy *faultproxy.Proxy   // from the clients
+	Links       []*faultproxy.Proxy // from each server
+	// The proxies of a store with three.
+	PeerProxies   [3][3]*faultproxy.Proxy // [from][to] between routers
+	ServerProxies [3]*faultproxy.Proxy    // from the servers to each router
+	// Proxies lists all of the above.
+	Proxies []*faultproxy.Proxy
+
+	config  Config
+	clients []string // the addresses that clients dial
+	links   []string // the addresses that servers dial
+}
+
+// New defines a store, and starts only its proxies. The caller closes it.
+func New(c Config) (*Processes, error) {
+	c.Routers, c.Servers = cmp.Or(c.Routers, 1), cmp.Or(c.Servers, Servers)
+	s := &Processes{config: c}
+	var failure error
+	// via returns the address to dial for upstream. If that is a proxy's, it stores the proxy in slot.
+	via := func(slot **faultproxy.Proxy, upstream string) string {
+		if !c.Proxied || failure != nil {
+			return upstream
 		}
-		s.Servers = append(s.Servers, &Program{
-			Name: fmt.Sprintf("server-%d", i), Binary: b.Server, Dir: filepath.Join(dir, fmt.Sprintf("server-%d", i)),
-			Args: []string{"--router", s.Links[i].Addr(), "--number", strconv.Itoa(i), "--ops", "127.0.0.1:0", "--secret-file", secret},
-		})
+		if *slot, failure = faultproxy.New(); failure != nil {
+			return upstream
+		}
+		(*slot).Upstream(upstream)
+		s.Proxies = append(s.Proxies, *slot)
+		return (*slot).Addr()
+	}
+	var peers []string
+	for range c.Routers {
+		peers, s.links = append(peers, FreePort().String()), append(s.links, FreePort().String())
+		s.clients = append(s.clients, FreePort().String())
+	}
+	for n := range c.Routers {
+		name, args := "router", []string{"--servers", s.links[n], "--clients", s.clients[n],
+			"--number-of-servers", strconv.Itoa(c.Servers), "--duplication", strconv.Itoa(Replicas - 1)}
+		if c.Routers == 1 {
+			s.clients[n] = via(&s.ClientProxy, s.clients[n])
+		} else {
+			list := slices.Clone(peers)
+			for to := range list {
+				if to != n {
+					list[to] = via(&s.PeerProxies[n][to], peers[to])
+				}
+			}
+			name, args = fmt.Sprint("router-", n), append(args, "--routers", strings.Join(list, ","), "--member", strconv.Itoa(n))
+			s.links[n] = via(&s.ServerProxies[n], s.links[n])
+		}
+		s.Routers = append(s.Routers, s.newProgram(name, c.Binaries.Router, append(args, c.Flags...)...))
+	}
+	s.Router = s.Routers[0]
+	s.Direct, s.Ops = s.Router.Flag("--clients"), s.Router.Flag("--ops")
+	for n := range c.Servers {
+		if p := s.AddServer(); c.Proxied && c.Routers == 1 {
+			s.Links = append(s.Links, nil)
+			p.SetFlag("--router", via(&s.Links[n], s.links[0]))
+		}
+	}
+	if failure != nil {
+		s.Close()
+		return nil, failure
 	}
 	return s, nil
 }
 
-// Grow starts more servers until the given number exist. They share the proxy of server 0.
-func (s *Processes) Grow(servers int) error {
-	for n := len(s.Servers); n < servers; n++ {
-		like, name := s.Servers[0], fmt.Sprint("server-", n)
-		p := &Program{Name: name, Binary: like.Binary, Dir: filepath.Join(filepath.Dir(like.Dir), name), Args: slices.Clone(like.Args)}
-		p.Args[slices.Index(p.Args, "--number")+1] = strconv.Itoa(n)
-		s.Servers = append(s.Servers, p)
-		if err := p.Start(); err != nil {
-			return err
-		}
+func (s *Processes) newProgram(name, binary string, args ...string) *Program {
+	common := []string{"--ops", FreePort().String(), "--secret-file", filepath.Join(s.config.Dir, "secret")}
+	return &Program{Name: name, Binary: binary, Dir: filepath.Join(s.config.Dir, name), Args: append(common, args...)}
+}
+
+// AddServer defines the server with the next number, and does not start it.
+func (s *Processes) AddServer() *Program {
+	number := strconv.Itoa(len(s.Servers))
+	p := s.newProgram("server-"+number, s.config.Binaries.Server, "--router", strings.Join(s.links, ","), "--number", number)
+	s.Servers = append(s.Servers, p)
+	return p
+}
+
+// Grow starts more servers until the given number exist.
+func (s *Processes) Grow(servers int) (err error) {
+	for len(s.Servers) < servers && err == nil {
+		err = s.AddServer().Start()
 	}
-	return nil
+	return err
 }
 
 // Clients returns the client addresses, separated by commas.
-func (s *Processes) Clients() string {
-	if s.clients != nil {
-		return strings.Join(s.clients, ",")
-	}
-	return s.ClientProxy.Addr()
-}
+func (s *Processes) Clients() string { return strings.Join(s.clients, ",") }
 
 // Start starts the routers and servers.
-func (s *Processes) Start(ctx context.Context) error {
-	programs := s.Servers
-	if s.clients != nil {
-		programs = slices.Concat(s.Routers, programs)
-	} else if err := s.StartRouter(ctx); err != nil {
+func (s *Processes) Start(ctx context.Context) (err error) {
+	rest := s.Programs()
+	if len(s.Routers) == 1 {
+		rest, err = s.Servers, s.StartRouter(ctx)
+	}
+	for _, p := range rest {
+		err = errors.Join(err, p.Start())
+	}
+	return err
+}
+
+// StartInSync is like Start, and waits until the servers are in sync. If they are not, the error also names
+// the processes that have exited.
+func (s *Processes) StartInSync(ctx context.Context) error {
+	if err := s.Start(ctx); err != nil {
 		return err
 	}
-	for _, p := range programs {
-		if err := p.Start(); err != nil {
-			return err
-		}
+	db := load.Client(s.Clients(), 0)
+	defer db.Close()
+	if err := WaitInSync(ctx, db, s.config.Servers, WaitTimeout); err != nil {
+		return errors.Join(err, s.CheckRunning())
 	}
 	return nil
 }
 
-// StartRouter starts the router and points the proxies at it.
+// StartRouter starts the only router, and waits until it serves.
 func (s *Processes) StartRouter(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
-	defer cancel()
-	s.Ops = FreePort().String()
-	s.Router.Args = append(slices.Clone(s.args), "--ops", s.Ops)
 	if err := s.Router.Start(); err != nil {
 		return err
 	}
-	line, err := s.Router.WaitForLog(ctx, "router serves")
-	if err != nil {
-		return err
-	}
-	var at struct{ Servers, Clients string }
-	if err := json.Unmarshal([]byte(line), &at); err != nil {
-		return fmt.Errorf("%q: %w", line, err)
-	}
-	s.Direct, s.Port = at.Clients, at.Servers
-	s.ClientProxy.Upstream(at.Clients)
-	for _, l := range s.Links {
-		l.Upstream(at.Servers)
-	}
-	return nil
-}
-
-// KillRouter sends SIGKILL to the router. The proxies refuse connections afterwards.
-func (s *Processes) KillRouter() {
-	s.Disconnect()
-	s.Router.Kill()
-}
-
-// Disconnect detaches the proxies from the router's ports, which another process may reuse once the router
-// has exited.
-func (s *Processes) Disconnect() {
-	s.ClientProxy.Upstream("")
-	for _, l := range s.Links {
-		l.Upstream("")
-	}
+	_, err := s.Router.WaitForLog(ctx, "router serves")
+	return err
 }
 
 // Stop stops all processes gracefully. Routers stop first: otherwise the remaining servers could purge
 // tombstones that the stopped ones keep.
-func (s *Processes) Stop() error {
-	s.Disconnect()
-	var all []error
-	for _, p := range slices.Concat(s.Routers, s.Servers) {
-		all = append(all, p.Stop())
+func (s *Processes) Stop() (err error) {
+	for _, p := range s.Programs() {
+		err = errors.Join(err, p.Stop())
 	}
-	return errors.Join(all...)
+	return err
 }
 
 // Close kills all processes and closes the proxies.
 func (s *Processes) Close() {
-	for _, p := range slices.Concat(s.Routers, s.Servers) {
+	for _, p := range s.Programs() {
 		p.Kill()
 	}
-	for _, l := range slices.Concat(s.Links[:], s.PeerProxies[0][:], s.PeerProxies[1][:], s.PeerProxies[2][:], s.ServerProxies[:], []*faultproxy.Proxy{s.ClientProxy}) {
-		if l != nil {
-			l.Close()
-		}
+	for _, p := range s.Proxies {
+		p.Close()
 	}
 }

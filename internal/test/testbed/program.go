@@ -56,6 +56,7 @@ func (p *Program) Start() error {
 		r.Close()
 		return err
 	}
+	watchCPUWait(p.Pid())
 	p.out, p.exited, p.err = r, make(chan struct{}), nil
 	go p.readLogAndWait(p.cmd, r, p.exited)
 	return nil
@@ -137,9 +138,11 @@ func (p *Program) Stop() error {
 	if err := p.Signal(syscall.SIGTERM); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return err
 	}
+	ctx, cancel := WithTimeout(context.Background(), stopTimeout)
+	defer cancel()
 	select {
 	case <-p.exited:
-	case <-time.After(stopTimeout):
+	case <-ctx.Done():
 		p.Kill()
 		return fmt.Errorf("%s did not stop within %v", p.Name, stopTimeout)
 	}
@@ -156,13 +159,15 @@ func (p *Program) LogPosition() int { return p.log.position() }
 func (p *Program) Log() []string { return p.log.lines() }
 
 // WaitForLog waits until the current incarnation has logged a line that contains text, and returns the
-// line.
+// line. It gives up after WaitTimeout.
 func (p *Program) WaitForLog(ctx context.Context, text string) (string, error) {
 	return p.WaitForLogAfter(ctx, p.logStart, text)
 }
 
 // WaitForLogAfter is like WaitForLog, but searches from a LogPosition.
 func (p *Program) WaitForLogAfter(ctx context.Context, mark int, text string) (string, error) {
+	ctx, cancel := WithTimeout(ctx, WaitTimeout)
+	defer cancel()
 	line, err := p.log.waitFor(ctx, mark, text, p.exited)
 	if err != nil {
 		return "", fmt.Errorf("%s has not logged %q: %w; its last lines:\n%s", p.Name, text, err, p.log.tail(5))

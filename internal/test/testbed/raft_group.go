@@ -1,59 +1,12 @@
 package testbed
 
 import (
-	"fmt"
 	"net/http"
-	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
-
-// NewGroup is like NewProcesses, but with a raft group of three routers. Fault proxies sit between the
-// routers, and between servers and routers.
-func NewGroup(b Binaries, dir string, settings ...string) (*Processes, error) {
-	s, err := NewProcesses(b, dir, settings...)
-	if err != nil {
-		return nil, err
-	}
-	s.Routers = nil
-	var routers, servers, serverAddrs []string
-	for n := range s.PeerProxies {
-		routers, servers = append(routers, FreePort().String()), append(servers, FreePort().String())
-		s.clients = append(s.clients, FreePort().String())
-		if s.ServerProxies[n], err = faultproxy.New(); err != nil {
-			return nil, err
-		}
-		s.ServerProxies[n].Upstream(servers[n])
-		serverAddrs = append(serverAddrs, s.ServerProxies[n].Addr())
-	}
-	for n := range s.PeerProxies {
-		list := slices.Clone(routers)
-		for to := range list {
-			if to == n {
-				continue
-			}
-			if s.PeerProxies[n][to], err = faultproxy.New(); err != nil {
-				return nil, err
-			}
-			s.PeerProxies[n][to].Upstream(routers[to])
-			list[to] = s.PeerProxies[n][to].Addr()
-		}
-		s.Routers = append(s.Routers, &Program{
-			Name: fmt.Sprint("router-", n), Binary: b.Router, Dir: filepath.Join(dir, fmt.Sprint("router-", n)),
-			Args: append(slices.Clone(s.args), "--routers", strings.Join(list, ","), "--member", strconv.Itoa(n),
-				"--servers", servers[n], "--clients", s.clients[n], "--ops", FreePort().String()),
-		})
-	}
-	s.Router = s.Routers[0]
-	for _, p := range s.Servers {
-		p.Args[1] = strings.Join(serverAddrs, ",")
-	}
-	return s, nil
-}
 
 // PartitionFromRouters drops the bytes that a router sends to the other routers, receives from them, or
 // both. If both flags are false, it heals the partition.

@@ -6,31 +6,40 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/internal/test/load"
 )
 
-const pollEvery = 100 * time.Millisecond
+// WaitTimeout bounds waits for events that must happen, but for which the store guarantees no time limit.
+const WaitTimeout = 90 * time.Second
 
-// Until calls poll until it reports done. On timeout, the error includes the last state that poll returned.
+// maxPollPause bounds the pause between two polls, which starts short because many waits are.
+const maxPollPause = 100 * time.Millisecond
+
+// Until calls poll until it reports done. The limit is on the clock of Now. On timeout, the error includes
+// the last state that poll returned.
 func Until(ctx context.Context, limit time.Duration, goal string, poll func(context.Context) (done bool, state string)) error {
-	deadline := time.Now().Add(limit)
-	tick := time.NewTicker(pollEvery)
-	defer tick.Stop()
-	for {
+	waiting, stop := WithTimeout(ctx, limit)
+	defer stop()
+	for pause := time.Millisecond; ; pause = min(3*pause, maxPollPause) {
 		attempt, cancel := context.WithTimeout(ctx, 5*time.Second)
 		done, state := poll(attempt)
 		cancel()
 		if done {
 			return nil
 		}
-		if time.Now().After(deadline) {
-			return fmt.Errorf("timed out after %v waiting until %s; last state: %s", limit, goal, state)
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-tick.C:
+		if !load.Sleep(waiting, pause) {
+			return fmt.Errorf("%w waiting until %s; last state: %s", context.Cause(waiting), goal, state)
 		}
 	}
+}
+
+// Retry is like Until, for an attempt that is done when it returns no error.
+func Retry(ctx context.Context, limit time.Duration, goal string, attempt func(context.Context) error) error {
+	return Until(ctx, limit, goal, func(ctx context.Context) (bool, string) {
+		err := attempt(ctx)
+		return err == nil, fmt.Sprint(err)
+	})
 }
 
 // WaitConverged waits until the store has verified, no earlier than since, that no hints are pending and

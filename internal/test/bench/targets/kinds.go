@@ -2,13 +2,10 @@ package targets
 
 import (
 	"context"
-	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
-
-	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -56,52 +53,28 @@ func (p *Target) redis(name string, port uint16, args ...string) error {
 
 // Store returns a router with two servers. The settings are additional router flags.
 func Store(name string, b testbed.Binaries, settings ...string) Kind {
-	return Kind{Name: name, start: func(ctx context.Context, p *Target) error {
-		links := testbed.FreePort().String()
-		args := append([]string{
-			"--clients", p.Addr.String(), "--servers", links, "--number-of-servers", strconv.Itoa(servers), "--duplication", "1",
-		}, settings...)
-		if err := p.program("router", b.Router, args...); err != nil {
-			return err
-		}
-		return p.startServers(ctx, b, "--router", links)
-	}}
-}
-
-// startServers starts a store's servers, and waits until they are in sync.
-func (p *Target) startServers(ctx context.Context, b testbed.Binaries, args ...string) error {
-	for n := range servers {
-		if err := p.program(fmt.Sprint("server-", n), b.Server, append(args, "--number", strconv.Itoa(n))...); err != nil {
-			return err
-		}
-	}
-	client := redis.NewClient(&redis.Options{Addr: p.Addr.String(), DisableIdentity: true})
-	defer client.Close()
-	return testbed.WaitInSync(ctx, client, servers, startTimeout)
+	return storeOf(name, testbed.Config{Binaries: b, Flags: settings})
 }
 
 // ThreeRouters is like Store, with three routers. Clients connect to router 0, which bootstraps the raft
 // group and therefore leads it.
 func ThreeRouters(b testbed.Binaries) Kind {
-	return Kind{Name: "trio", start: func(ctx context.Context, p *Target) error {
-		free := func() string { return testbed.FreePort().String() }
-		routers, links := []string{free(), free(), free()}, []string{free(), free(), free()}
-		secret := filepath.Join(p.folder, "secret")
-		for n, clients := range []string{p.Addr.String(), free(), free()} {
-			err := p.program(fmt.Sprint("router-", n), b.Router, "--routers", strings.Join(routers, ","), "--member", strconv.Itoa(n),
-				"--secret-file", secret, "--clients", clients, "--servers", links[n], "--number-of-servers", strconv.Itoa(servers))
-			if err != nil {
-				return err
-			}
-		}
-		return p.startServers(ctx, b, "--router", strings.Join(links, ","), "--secret-file", secret)
-	}}
+	return storeOf("trio", testbed.Config{Binaries: b, Routers: 3})
 }
 
-func (p *Target) program(name, binary string, args ...string) error {
-	return p.run(&testbed.Program{
-		Name: name, Binary: binary, Dir: filepath.Join(p.folder, name), Args: append([]string{"--ops", "127.0.0.1:0"}, args...),
-	})
+func storeOf(name string, c testbed.Config) Kind {
+	return Kind{Name: name, start: func(ctx context.Context, p *Target) error {
+		c.Dir, c.Servers = p.folder, servers
+		store, err := testbed.New(c)
+		if err != nil {
+			return err
+		}
+		p.Addr = netip.MustParseAddrPort(store.Direct)
+		for _, program := range store.Programs() {
+			p.processes[program.Name] = program
+		}
+		return store.StartInSync(ctx)
+	}}
 }
 
 // Control returns a fixed baseline for comparing machines. See Serve.

@@ -45,7 +45,6 @@ services:
       - DS_ALONE
       - DS_ANNOUNCE
       - DS_ANSWER_BUDGET
-      - DS_PAGE_CACHE
       - DS_AWAY_AFTER
       - DS_BUFFER_CAP
       - DS_BUSY_REPLY_THRESHOLD
@@ -67,6 +66,7 @@ services:
       - DS_MAX_KEY
       - DS_MAX_VALUE
       - DS_NUMBER_OF_SERVERS
+      - DS_PAGE_CACHE
       - DS_PROTECTED_MODE
       - DS_READ
       - DS_REQUIREPASS
@@ -103,17 +103,17 @@ services:
 
   server-0:
     <<: *server
-    environment: ["DS_ROUTER=router:7400", DS_NUMBER=0, DS_MEMORY_LIMIT, DS_MAX_MEMORY, DS_TLS_LINKS, DS_LOG, DS_LOG_LEVEL]
+    environment: ["DS_ROUTER=router:7400", DS_NUMBER=0, DS_LOG, DS_LOG_LEVEL, DS_MAX_MEMORY, DS_MEMORY_LIMIT, DS_TLS_LINKS]
     volumes: ["server-0:/data", "secret:/secret:ro"]
 
   server-1:
     <<: *server
-    environment: ["DS_ROUTER=router:7400", DS_NUMBER=1, DS_MEMORY_LIMIT, DS_MAX_MEMORY, DS_TLS_LINKS, DS_LOG, DS_LOG_LEVEL]
+    environment: ["DS_ROUTER=router:7400", DS_NUMBER=1, DS_LOG, DS_LOG_LEVEL, DS_MAX_MEMORY, DS_MEMORY_LIMIT, DS_TLS_LINKS]
     volumes: ["server-1:/data", "secret:/secret:ro"]
 
   server-2:
     <<: *server
-    environment: ["DS_ROUTER=router:7400", DS_NUMBER=2, DS_MEMORY_LIMIT, DS_MAX_MEMORY, DS_TLS_LINKS, DS_LOG, DS_LOG_LEVEL]
+    environment: ["DS_ROUTER=router:7400", DS_NUMBER=2, DS_LOG, DS_LOG_LEVEL, DS_MAX_MEMORY, DS_MEMORY_LIMIT, DS_TLS_LINKS]
     volumes: ["server-2:/data", "secret:/secret:ro"]
 
 volumes:

@@ -8,7 +8,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/distributedstorage/ds/internal/command/script"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
@@ -109,7 +108,7 @@ type RouterConfig struct {
 	MaxClients int
 	// Deadline is how long the router waits for a replica to respond. Default: 500 ms.
 	Deadline time.Duration
-	// Heartbeat is the interval of heartbeats between the router and each server. Default: 200 ms.
+	// Heartbeat is the interval of heartbeats between the router and each server. Default: 500 ms.
 	Heartbeat time.Duration
 	// AwayAfter is how long a server may be silent before it is considered down. It must be at least twice
 	// Heartbeat. Default: 2 s.
@@ -191,16 +190,18 @@ type ServerConfig struct {
 const anyPort = "127.0.0.1:0"
 
 func (c RouterConfig) settings() config.Router {
-	requests, _ := config.Split(c.largeBudget())
-	return config.Router{
-		RequestBytes: requests,
-		Servers:      cmp.Or(c.Servers, anyPort), Clients: cmp.Or(c.Clients, anyPort), Ops: c.Ops,
-		Data: c.Data, SecretFile: c.SecretFile, Password: c.Password, UsersFile: c.UsersFile,
-		MaxKey: cmp.Or(c.MaxKey, 64<<10), MaxClients: cmp.Or(c.MaxClients, 10000), Core: c.coreConfig(),
-		Limit: step.Limit{Bytes: c.MaxMemory, Policy: c.Policy}, Discovery: c.discovery(),
-		Script:     script.Limits{Steps: c.ScriptOperations, Bytes: c.ScriptBytes},
-		BusyMillis: limitMillis(c.BusyReplyThreshold, 5000),
+	s := config.DefaultRouter()
+	s.Servers, s.Clients, s.Ops = cmp.Or(c.Servers, anyPort), cmp.Or(c.Clients, anyPort), c.Ops
+	s.Data, s.SecretFile, s.Password, s.UsersFile = c.Data, c.SecretFile, c.Password, c.UsersFile
+	s.MaxKey, s.MaxClients, s.Core = cmp.Or(c.MaxKey, s.MaxKey), cmp.Or(c.MaxClients, s.MaxClients), c.coreConfig(s.Core)
+	s.RequestBytes, s.Core.LargeBytes = config.Split(c.largeBudget())
+	s.Limit.Bytes, s.Limit.Policy = c.MaxMemory, c.Policy
+	s.Script.Steps, s.Script.Bytes, s.BusyMillis = c.ScriptOperations, c.ScriptBytes, limitMillis(c.BusyReplyThreshold, s.BusyMillis)
+	s.Sentinel, s.SentinelName, s.Cluster = c.Sentinel, cmp.Or(c.SentinelName, s.SentinelName), c.Cluster
+	if a, err := config.ParseAnnounced(c.Announce); err == nil { // validate reports the error
+		s.Announce = []config.Announced{a}
 	}
+	return s
 }
 
 // limitMillis converts a time limit to milliseconds. It returns 0, which means no limit, if d is negative.
@@ -214,21 +215,12 @@ func limitMillis(d time.Duration, defaultMillis int64) int64 {
 	return max(d.Milliseconds(), 1)
 }
 
-func (c RouterConfig) discovery() config.Discovery {
-	d := config.Discovery{Sentinel: c.Sentinel, SentinelName: cmp.Or(c.SentinelName, config.DefaultSentinelName), Cluster: c.Cluster}
-	if a, err := config.ParseAnnounced(c.Announce); err == nil { // validate reports the error
-		d.Announce = []config.Announced{a}
-	}
-	return d
-}
-
 func (c RouterConfig) largeBudget() int64 { return cmp.Or(c.LargeBudget, 256<<20) }
 
-func (c RouterConfig) coreConfig() step.Config {
-	core := step.DefaultConfig()
+// coreConfig returns the defaults in core, overridden by the fields that are set.
+func (c RouterConfig) coreConfig(core step.Config) step.Config {
 	core.Geometry = placement.New(cmp.Or(c.NumberOfServers, 3), max(cmp.Or(c.Duplication, 1), 0), cmp.Or(c.Databases, 16))
 	core.MaxValue = cmp.Or(int64(c.MaxValue), core.MaxValue)
-	_, core.LargeBytes = config.Split(c.largeBudget())
 	core.DeadlineMillis = cmp.Or(c.Deadline.Milliseconds(), core.DeadlineMillis)
 	core.HeartbeatMillis = cmp.Or(c.Heartbeat.Milliseconds(), core.HeartbeatMillis)
 	core.AwayMillis = cmp.Or(c.AwayAfter.Milliseconds(), core.AwayMillis)
@@ -255,7 +247,7 @@ func (c ServerConfig) settings() config.Server {
 
 // validate returns an error that lists every invalid setting.
 func (c RouterConfig) validate() error {
-	core := c.coreConfig()
+	core := c.settings().Core
 	errs := core.Geometry.Validate()
 	if c.Data == "" {
 		errs = append(errs, errors.New("no Data: set it to the data directory"))
@@ -271,7 +263,7 @@ func (c RouterConfig) validate() error {
 	if _, err := config.ParseAnnounced(c.Announce); err != nil && c.Announce != "" {
 		errs = append(errs, fmt.Errorf("the Announce address %w", err))
 	}
-	if err := config.CheckSentinelName(c.discovery().SentinelName); err != nil {
+	if err := config.CheckSentinelName(c.SentinelName); err != nil && c.SentinelName != "" {
 		errs = append(errs, fmt.Errorf("the SentinelName %w", err))
 	}
 	if !c.Durability.Known() {

@@ -19,8 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/distributedstorage/ds/embed"
-	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/router"
 	"github.com/distributedstorage/ds/internal/router/failover"
 	"github.com/distributedstorage/ds/internal/test/difftest"
@@ -81,8 +80,8 @@ func TestPrometheus(t *testing.T) {
 // startRaftGroup starts three routers, which export additional metrics, and returns their metrics
 // addresses.
 func startRaftGroup(t *testing.T) (addresses []string) {
-	cfg := failover.Config{Router: router.Config{Servers: "127.0.0.1:0", Core: step.DefaultConfig(), SecretFile: filepath.Join(t.TempDir(), "secret")}}
-	cfg.Router.Core.Geometry = placement.New(3, 1, 1)
+	cfg := failover.Config{Router: router.Config{Router: config.DefaultRouter()}}
+	cfg.Router.Servers, cfg.Router.Clients, cfg.Router.SecretFile = "127.0.0.1:0", "", filepath.Join(t.TempDir(), "secret")
 	for n := range cfg.Addresses {
 		cfg.Addresses[n] = testbed.FreePort().String()
 	}

@@ -50,8 +50,7 @@ func (r *RouterNode) Start() error {
 		return err
 	}
 	registry := prometheus.NewRegistry()
-	cfg := router.FromSettings(r.mu.settings, r.cfg.Log, registry)
-	cfg.Wall = r.cfg.WallClock
+	cfg := router.Config{Router: r.mu.settings, Wall: r.cfg.WallClock, Log: r.cfg.Log, Metrics: registry}
 	if r.cfg.Killable {
 		r.mu.disk = killfs.New()
 		cfg.FS = r.mu.disk

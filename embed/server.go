@@ -46,7 +46,7 @@ func (s *ServerNode) Start() error {
 		return err
 	}
 	registry := prometheus.NewRegistry()
-	cfg := server.FromSettings(s.mu.settings, s.cfg.Log, registry)
+	cfg := server.Config{Server: s.mu.settings, Log: s.cfg.Log, Metrics: registry}
 	cfg.MaxRetryDelay = s.cfg.RetryMost
 	if s.cfg.Killable {
 		s.mu.disk = killfs.New()

@@ -7,8 +7,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/ops/health"
 	"github.com/distributedstorage/ds/internal/sys/certs"
 )
@@ -16,21 +15,20 @@ import (
 // The client port is never started, so nothing listens on these addresses.
 func TestOpenRouterWarnsWithoutChangingVerdict(t *testing.T) {
 	for name, c := range map[string]struct {
-		cfg      Config
+		cfg      config.Router
 		warnings int
 	}{
-		"all addresses":         {Config{Clients: ":6379"}, 1},
-		"loopback":              {Config{Clients: "127.0.0.1:6379"}, 0},
-		"password":              {Config{Clients: ":6379", Password: "word"}, 0},
-		"protected mode":        {Config{Clients: ":6379", ProtectedMode: true}, 0},
-		"TLS":                   {Config{TLSPort: ":6380"}, 1},
-		"client certificates":   {Config{TLSPort: ":6380", TLS: certs.Files{CA: "ca"}}, 0},
-		"optional certificates": {Config{TLSPort: ":6380", TLS: certs.Files{CA: "ca", Optional: true}}, 1},
+		"all addresses":         {config.Router{Clients: ":6379"}, 1},
+		"loopback":              {config.Router{Clients: "127.0.0.1:6379"}, 0},
+		"password":              {config.Router{Clients: ":6379", Password: "word"}, 0},
+		"protected mode":        {config.Router{Clients: ":6379", ProtectedMode: true}, 0},
+		"TLS":                   {config.Router{TLSPort: ":6380"}, 1},
+		"client certificates":   {config.Router{TLSPort: ":6380", TLS: certs.Files{CA: "ca"}}, 0},
+		"optional certificates": {config.Router{TLSPort: ":6380", TLS: certs.Files{CA: "ca", Optional: true}}, 1},
 	} {
 		core, logs := observer.New(zap.WarnLevel)
-		c.cfg.Log, c.cfg.Core = zap.New(core), step.DefaultConfig()
-		c.cfg.Core.Geometry = placement.New(3, 1, 1)
-		r := New(c.cfg)
+		c.cfg.Core = config.DefaultRouter().Core
+		r := New(Config{Router: c.cfg, Log: zap.New(core)})
 		port := r.newClientPort(nil, nil)
 		r.clients.Store(port)
 		r.logAccessProblems(port)
@@ -46,8 +44,8 @@ func TestOpenRouterWarnsWithoutChangingVerdict(t *testing.T) {
 
 func TestBrokenLibraryIsReported(t *testing.T) {
 	core, logs := observer.New(zap.ErrorLevel)
-	cfg := Config{Clients: "127.0.0.1:6379", Log: zap.New(core), Core: step.DefaultConfig()}
-	cfg.Core.Geometry = placement.New(3, 1, 1)
+	cfg := testConfig(nil)
+	cfg.Log = zap.New(core)
 	r := New(cfg)
 	port := r.newClientPort(nil, map[string]string{"ljobs": "#!lua name=jobs\nnot Lua"})
 	defer port.TurnOff(t.Context())

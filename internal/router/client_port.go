@@ -13,15 +13,15 @@ import (
 
 // newClientPort builds the RESP server from the router's configuration. It does not listen yet.
 func (r *Router) newClientPort(changes []respserver.Change, code map[string]string) *respserver.Server {
-	cfg, j := respserver.DefaultConfig(r.cfg.Clients, r, r.loops), r.currentJournal()
+	cfg, j := respserver.DefaultConfig(r.cfg.Router, r, r.loops), r.currentJournal()
 	cfg.Code, cfg.CodeStore = code, j
-	cfg.Password, cfg.UsersFile, cfg.ProtectedMode = r.cfg.Password, r.cfg.UsersFile, r.cfg.ProtectedMode
-	cfg.MaxClients, cfg.Observe = r.cfg.MaxClients, r.observeClient
-	if r.certs != nil {
-		cfg.TLSAddr, cfg.TLS = r.cfg.TLSPort, r.certs.Config()
+	cfg.Report, cfg.Observe = r.infoReport, r.observeClient
+	if r.cfg.Wall != nil {
+		cfg.Wall = r.cfg.Wall
 	}
-	cfg.AppendFsync = [...]string{"always", "everysec", "no"}[r.cfg.Core.Durability]
-	cfg.Wall, cfg.Limit, cfg.Report = r.cfg.Wall, r.cfg.Limit, r.infoReport
+	if r.certs != nil {
+		cfg.TLS = r.certs.Config()
+	}
 	if r.cfg.Leadership != nil {
 		cfg.Listener, cfg.TLSListener, cfg.ConfirmLeadership = r.cfg.Leadership.Clients, r.cfg.Leadership.TLSClients, r.cfg.Leadership.ConfirmLeadership
 		cfg.Routers, cfg.TransferLeadership = r.cfg.Leadership.Routers, r.cfg.Leadership.TransferLeadership
@@ -33,17 +33,11 @@ func (r *Router) newClientPort(changes []respserver.Change, code map[string]stri
 		cfg.Changed, cfg.Change = changes, (&Leadership{Journal: j}).saveChange
 	}
 	cfg.Cluster = r.clusterConfig()
-	cfg.LogLevel, cfg.LogScript = redisLevel(r.cfg.Log.Level()), r.logScript
-	if r.cfg.RequestBytes > 0 {
-		cfg.RequestBytes = r.cfg.RequestBytes
-	}
-	if r.cfg.ReplyBytes > 0 {
-		cfg.ReplyBytes = r.cfg.ReplyBytes
-	}
+	cfg.Settings.Logging.Level, cfg.LogScript = r.cfg.Log.Level(), r.logScript // package embed brings its own logger
 	l := &cfg.Limits
 	l.Databases = int(r.cfg.Core.Geometry.Databases)
 	l.MaxKey, l.MaxValue = r.cfg.MaxKey, int(r.cfg.Core.MaxValue)
-	l.Script, cfg.BusyMillis = r.cfg.Script, r.cfg.BusyMillis
+	l.Script = r.cfg.Script
 	l.MaxReply = max(l.MaxReply, l.MaxValue+1<<20)
 	// Allow for two values: one that the client is reading and the next.
 	cfg.MaxOutput += l.MaxValue
@@ -52,27 +46,15 @@ func (r *Router) newClientPort(changes []respserver.Change, code map[string]stri
 	// A transaction needs several times the memory of its request or reply.
 	l.MaxCommand, cfg.LongestReply = max(l.MaxCommand, int(r.cfg.Core.TxnBytes/4)), int(r.cfg.Core.TxnBytes/3)
 	l.MaxTransaction = l.MaxCommand
-	cfg.ValueBytes = r.cfg.Core.LargeBytes
 	if limit := debug.SetMemoryLimit(-1); limit < math.MaxInt64 {
 		cfg.Memory = limit
 	}
 	port := respserver.New(cfg)
-	if allowed := port.MaxClients(); allowed < cfg.MaxClients {
+	if allowed := port.Settings().AllowedClients(); allowed < r.cfg.MaxClients {
 		r.log.Warn("the open file limit allows fewer clients than --max-clients: raise it (ulimit -n)",
-			zap.Int("clients", allowed), zap.Int("max-clients", cfg.MaxClients))
+			zap.Int("clients", allowed), zap.Int("max-clients", r.cfg.MaxClients))
 	}
 	return port
-}
-
-// redisLevel returns the Redis name of a log level.
-func redisLevel(l zapcore.Level) string {
-	switch {
-	case l < zapcore.InfoLevel:
-		return "debug"
-	case l == zapcore.InfoLevel:
-		return "notice"
-	}
-	return "warning"
 }
 
 var scriptLogLevels = [...]zapcore.Level{

@@ -10,6 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/respserver"
 	"github.com/distributedstorage/ds/internal/frontend/sentinel"
 	"github.com/distributedstorage/ds/internal/frontend/topology"
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/ops/health"
 	"github.com/distributedstorage/ds/internal/sys/certs"
 )
@@ -44,7 +45,7 @@ func portOf(a net.Addr) int {
 // SentinelConfig returns the configuration of the Sentinel port of a single router, given the bound
 // addresses. A member of a raft group adds its view of the group.
 func (c *Config) SentinelConfig(plain, tls, own net.Addr, certificates *certs.Reloader) sentinel.Config {
-	spareFiles := respserver.MaxClientsByFileLimit() - 2*c.MaxClients // a proxied client needs two
+	spareFiles := config.MaxClientsByFileLimit() - 2*c.MaxClients // a proxied client needs two
 	cfg := sentinel.Config{
 		Name: c.SentinelName, Routers: c.announcedRouters(plain, tls, own), MaxConns: max(minSentinelConns, min(spareFiles, 2*c.MaxClients)),
 		Leader: func() (int, <-chan struct{}) { return 0, nil },

@@ -12,6 +12,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/server"
 )
 
@@ -29,7 +30,7 @@ func TestSlowDisks(t *testing.T) {
 	var starts sync.WaitGroup
 	for n := range 3 {
 		s := server.New(server.Config{
-			Routers: []string{r.ServersAddr()}, Number: placement.Server(n), Data: string(rune('a' + n)), FS: slow, Log: cfg.Log,
+			Server: config.Server{Router: r.ServersAddr(), Number: placement.Server(n), Data: string(rune('a' + n))}, FS: slow, Log: cfg.Log,
 		})
 		t.Cleanup(s.TurnOff)
 		starts.Go(func() {

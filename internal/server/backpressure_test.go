@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
 	"github.com/distributedstorage/ds/internal/transport/link"
@@ -17,7 +18,7 @@ import (
 // synctest bubble.
 func pipeSession(t *testing.T, store replica.Store) (*Server, *peer, func()) {
 	near, far := net.Pipe()
-	s := New(Config{Number: 1})
+	s := New(Config{Server: config.Server{Number: 1}})
 	s.store, s.replica = store, replica.New(replica.Config{Number: 1}, store)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})

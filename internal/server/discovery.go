@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
@@ -47,7 +48,7 @@ func (s *Server) runNextSession(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-retry.C:
-			f.startTasks(f.resolve, s.cfg.Routers...)
+			f.startTasks(f.resolve, config.Addresses(s.cfg.Router)...)
 			retry.Reset(jitter(delay))
 			delay = min(2*delay, s.cfg.MaxRetryDelay)
 		case n := <-f.results:

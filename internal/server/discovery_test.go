@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
 )
 
@@ -40,7 +41,7 @@ func TestFindsTheRouterThatServes(t *testing.T) {
 	for _, r := range []*router{frozen, gone, first, second} {
 		addresses = append(addresses, r.listen.Addr().String())
 	}
-	s := startDiscovering(t, Config{Routers: addresses})
+	s := startDiscovering(t, Config{Server: config.Server{Router: strings.Join(addresses, ",")}})
 	first.refuse()
 	p := second.session()
 	p.send(wire.Frame{Type: wire.Heartbeat})
@@ -61,7 +62,7 @@ func TestFindsTheRouterBehindAName(t *testing.T) {
 	r := newRouter(t)
 	_, port, _ := net.SplitHostPort(r.listen.Addr().String())
 	var sharedSecret atomic.Bool
-	s := startDiscovering(t, Config{Routers: []string{"routers:" + port}, LookupHost: func(_ context.Context, host string) ([]string, error) {
+	s := startDiscovering(t, Config{Server: config.Server{Router: "routers:" + port}, LookupHost: func(_ context.Context, host string) ([]string, error) {
 		if !sharedSecret.Load() {
 			return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
 		}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
 )
@@ -122,7 +123,7 @@ func TestTurnOffWithoutRouter(t *testing.T) {
 func TestVolumeOnDisk(t *testing.T) {
 	r := newRouter(t)
 	data := t.TempDir()
-	cfg := Config{Routers: []string{r.listen.Addr().String()}, Number: 1, Data: data}
+	cfg := Config{Server: config.Server{Router: r.listen.Addr().String(), Number: 1, Data: data}}
 	for round := range uint64(2) {
 		s := New(cfg)
 		if err := s.Start(t.Context()); err != nil {

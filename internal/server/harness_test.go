@@ -15,6 +15,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
 	"github.com/distributedstorage/ds/internal/transport/link"
@@ -97,7 +98,7 @@ func newRouter(t testing.TB) *router {
 
 // start runs a server on store until the test ends.
 func (r *router) start(store replica.Store) *Server {
-	s := New(Config{Routers: []string{r.listen.Addr().String()}, Number: 1, MinRetryDelay: time.Millisecond, MaxRetryDelay: 2 * time.Millisecond})
+	s := New(Config{Server: config.Server{Router: r.listen.Addr().String(), Number: 1}, MinRetryDelay: time.Millisecond, MaxRetryDelay: 2 * time.Millisecond})
 	s.startWithStore(context.Background(), store)
 	r.t.Cleanup(s.TurnOff)
 	return s

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
 	"github.com/distributedstorage/ds/internal/transport/link"
 )
@@ -17,7 +18,7 @@ import (
 func TestSecretOfTheRouter(t *testing.T) {
 	r := newRouter(t)
 	file := filepath.Join(t.TempDir(), "secret")
-	s := New(Config{Routers: []string{r.listen.Addr().String()}, SecretFile: file, Number: 1, MinRetryDelay: time.Millisecond, MaxRetryDelay: 2 * time.Millisecond})
+	s := New(Config{Server: config.Server{Router: r.listen.Addr().String(), SecretFile: file, Number: 1}, MinRetryDelay: time.Millisecond, MaxRetryDelay: 2 * time.Millisecond})
 	s.startWithStore(context.Background(), memstore.New())
 	t.Cleanup(s.TurnOff)
 	await(t, "the missing secret error", func() bool { return s.Ready() != nil && strings.Contains(s.Ready().Error(), file+" does not exist") })

@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/ops/config"
 )
 
 // A volume opens on a full disk, and the server refuses writes until there is free space. The log messages
@@ -27,7 +28,7 @@ func TestStartsOnAFullDisk(t *testing.T) {
 		return nil
 	}))
 	r := newRouter(t)
-	cfg := Config{Routers: []string{r.listen.Addr().String()}, Number: 1, Data: "volume", FS: disk}
+	cfg := Config{Server: config.Server{Router: r.listen.Addr().String(), Number: 1, Data: "volume"}, FS: disk}
 	first := New(cfg)
 	if err := first.Start(context.Background()); err != nil {
 		t.Fatal(err)

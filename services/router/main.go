@@ -49,11 +49,11 @@ func newNode(settings config.Router, log *zap.Logger, metrics prometheus.Registe
 	Wait(context.Context) error
 	TurnOff()
 } {
-	alone := router.FromSettings(settings, log, metrics)
+	alone := router.Config{Router: settings, Log: log, Metrics: metrics}
 	if settings.Routers == nil {
 		return router.New(alone)
 	}
-	return failover.New(failover.Config{Router: alone, Addresses: [raftcore.Members]string(settings.Routers), Number: settings.Member, Encrypt: settings.Encrypt})
+	return failover.New(failover.Config{Router: alone, Addresses: [raftcore.Members]string(settings.Routers), Number: settings.Member})
 }
 
 func serve(settings config.Router) error {
@@ -66,7 +66,7 @@ func serve(settings config.Router) error {
 	_, _ = memlimit.Set(memlimit.WithRatio(0.8)) // the rest is for kernel caches and garbage collector lag
 	go idlegc.Run(ctx)
 	netpoll.Dedicate()
-	log := settings.Log.Logger()
+	log := settings.Logging.Logger()
 	defer log.Sync()
 	settings.LogStart(log, "router starts")
 	registry := prometheus.NewRegistry()

@@ -54,13 +54,13 @@ func serve(settings config.Server) error {
 	}
 	go idlegc.Run(ctx)
 	netpoll.Dedicate()
-	log := settings.Log.Logger()
+	log := settings.Logging.Logger()
 	defer log.Sync()
 	settings.LogStart(log, "server starts")
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	// 3. Open the ops port first, so that it can report startup progress. It closes last.
-	s := server.New(server.FromSettings(settings, log, registry))
+	s := server.New(server.Config{Server: settings, Log: log, Metrics: registry})
 	port := ops.New(settings.Ops, s, registry)
 	if err := port.Start(); err != nil {
 		return err

@@ -3,6 +3,7 @@ package pubsub
 import (
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
@@ -55,7 +56,7 @@ type Broker struct {
 	monitors    int
 	bytes       int // memory accounted to subscriptions
 
-	events   Events
+	events   command.EventFilter
 	tracking trackingTable
 	timers   expiryTimers
 }
@@ -245,14 +246,14 @@ func (b *Broker) Monitor(id step.ConnID, on bool) {
 func (b *Broker) HasMonitors() bool { return b.monitors > 0 }
 
 // WantsChanges reports whether the broker needs KeyChanged calls, for tracking or keyspace notifications.
-func (b *Broker) WantsChanges() bool { return b.tracking.trackers > 0 || b.events.enabled() }
+func (b *Broker) WantsChanges() bool { return b.tracking.trackers > 0 || b.events.Enabled() }
 
 // WantsNewKeys reports whether the changes must also say if a key is new, for the "new" event.
-func (b *Broker) WantsNewKeys() bool { return b.events.enabled() && b.events.has('n') }
+func (b *Broker) WantsNewKeys() bool { return b.events.Enabled() && b.events.Has('n') }
 
 // WantsExpiredKeys reports whether the "expired" event is published.
 func (b *Broker) WantsExpiredKeys() bool {
-	return b.events.enabled() && b.events.has('x')
+	return b.events.Enabled() && b.events.Has('x')
 }
 
 // FeedMonitors sends a formatted command to all monitoring clients.

@@ -143,7 +143,7 @@ func TestExpiryNotifications(t *testing.T) {
 	r.expect(t)
 	r.ExpireKeys(1101)
 	r.expect(t, "1:k")
-	events, _ := ParseEvents("Ex")
+	events, _ := command.ParseEventFilter("Ex")
 	r.SetEvents(events)
 	r.Subscribe(3, Pattern, "*")
 	for _, key := range []string{"a", "b", "c"} {
@@ -167,7 +167,7 @@ func TestExpiryNotifications(t *testing.T) {
 // A write with an unknown outcome invalidates the key, but produces no keyspace notification.
 func TestWritesWithUnknownOutcome(t *testing.T) {
 	r := newRig(0)
-	events, _ := ParseEvents("KEA")
+	events, _ := command.ParseEventFilter("KEA")
 	r.SetEvents(events)
 	r.Subscribe(3, Pattern, "*")
 	r.Track(1, Tracker{})
@@ -178,14 +178,14 @@ func TestWritesWithUnknownOutcome(t *testing.T) {
 
 func TestEventsFormatAsInRedis(t *testing.T) {
 	for in, want := range map[string]string{"": "", "KEA": "AKE", "Kgg": "gK", "KEmn$": "$nKEm", "KEAnm": "AKEm", "g$lshzxetdKE": "AKE", "q": "?"} {
-		e, ok := ParseEvents(in)
+		e, ok := command.ParseEventFilter(in)
 		if got := e.String(); ok && got != want || !ok && want != "?" {
 			t.Errorf("%s becomes %s", in, got)
 		}
 	}
 	for in, want := range map[string]bool{"": false, "KE": false, "A": false, "Kg": true, "En": true, "Em": true} {
-		if e, _ := ParseEvents(in); e.enabled() != want {
-			t.Errorf("%q sends something: %v", in, e.enabled())
+		if e, _ := command.ParseEventFilter(in); e.Enabled() != want {
+			t.Errorf("%q sends something: %v", in, e.Enabled())
 		}
 	}
 }

@@ -76,7 +76,7 @@ func (b *Broker) KeyChanged(c *step.Change, key []byte, now int64) {
 	case c.Changed():
 		b.invalidateKey(c.Conn, key)
 	}
-	if b.events.enabled() {
+	if b.events.Enabled() {
 		var buf [6]command.Event
 		for _, e := range c.Events(buf[:0]) {
 			b.notify(c.DB, key, e)

@@ -84,7 +84,7 @@ func (s *Server) addConn(c *Conn) bool {
 func (s *Server) reserveConn() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.stopped || len(s.mu.conns)+s.mu.pending >= s.settings.maxClients() {
+	if s.mu.stopped || len(s.mu.conns)+s.mu.pending >= s.Settings().AllowedClients() {
 		return false
 	}
 	s.mu.pending++

@@ -3,10 +3,8 @@ package respserver
 import (
 	"fmt"
 	"io"
-	"maps"
 	"net"
 	"net/netip"
-	"slices"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/command/acl"
@@ -24,15 +22,8 @@ const (
 	maxDenying = 64
 )
 
-func yesNo(yes bool) string {
-	if yes {
-		return "yes"
-	}
-	return "no"
-}
-
 // Open reports whether every client that reaches the port is admitted without a password.
-func (s *Server) Open() bool { return !s.settings.protected.Load() && s.users.open() }
+func (s *Server) Open() bool { return !s.Settings().ProtectedMode && s.users.open() }
 
 // RequiresPassword reports whether clients have to authenticate.
 func (s *Server) RequiresPassword() bool { return !s.users.open() }
@@ -44,7 +35,7 @@ func (u *users) open() (open bool) {
 
 // denyUnprotected closes a new connection that protected mode forbids, and reports whether it did.
 func (s *Server) denyUnprotected(nc net.Conn) bool {
-	if !s.settings.protected.Load() || !s.users.open() {
+	if !s.Settings().ProtectedMode || !s.users.open() {
 		return false
 	}
 	from := nc.RemoteAddr().String()
@@ -83,9 +74,10 @@ func (s *Server) NotLoaded() (list []string) {
 	t := &s.settings
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, name := range slices.Sorted(maps.Keys(t.mu.rejected)) {
-		list = append(list, fmt.Sprintf("The stored value of %s is not in effect (%s). Set it again with CONFIG SET.",
-			name, t.mu.rejected[name]))
+	for _, p := range t.mu.list {
+		if p.rejected != "" {
+			list = append(list, fmt.Sprintf("The stored value of %s is not in effect (%s). Set it again with CONFIG SET.", p.Config, p.rejected))
+		}
 	}
 	return list
 }

@@ -11,12 +11,11 @@ import (
 )
 
 // newAccessServer returns a port that has users and settings, and no sockets.
-func newAccessServer(t *testing.T, cfg Config) *Server {
+func newAccessServer(t *testing.T, adjust func(*Config)) *Server {
 	t.Helper()
-	cfg.applyDefaults()
-	s := &Server{cfg: cfg}
-	s.users.mu.Users = acl.New(cfg.Password)
-	s.settings.init(&s.cfg, &s.users)
+	cfg := testConfig(newMapEngine(), nil)
+	adjust(&cfg)
+	s := New(cfg)
 	if err := s.users.start(&s.cfg); err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +31,7 @@ type connFrom struct {
 func (c connFrom) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(c.ip), Port: 1} }
 
 func TestProtectedMode(t *testing.T) {
-	s := newAccessServer(t, Config{ProtectedMode: true})
+	s := newAccessServer(t, func(c *Config) { c.Settings.ProtectedMode = true })
 	expect := func(ip string, want bool) {
 		t.Helper()
 		client, server := net.Pipe()
@@ -68,12 +67,14 @@ func TestProtectedMode(t *testing.T) {
 // A journal of release 0.2.0 may hold a user that can't be parsed, and another host may have allowed a value.
 func TestStartsWithoutBadStoredUserOrSetting(t *testing.T) {
 	from := checksum(acl.New("").Snapshot()) + checksum("")
-	s := newAccessServer(t, Config{Changed: []Change{
+	stored := []Change{
 		{usersRow, from, "user app on nopass -@all (~bar) resetchannels -@all)\nuser default on nopass ~* &* +@all\n"},
 		{"timeout", "0", "never"}, {"slowlog-max-len", "128", "7"},
-	}})
+		{"port", "0", "6379"}, // a client has set the value that it had under another leader
+	}
+	s := newAccessServer(t, func(c *Config) { c.Changed = stored })
 	list := s.NotLoaded()
-	if len(list) != 2 || !strings.Contains(list[0], `"app"`) || !strings.Contains(list[1], "timeout") || s.settings.slowMax.Load() != 7 {
+	if len(list) != 2 || !strings.Contains(list[0], `"app"`) || !strings.Contains(list[1], "timeout") || s.Settings().SlowLogLen != 7 {
 		t.Fatalf("%q", list)
 	}
 	s.users.withUsers(func(us *acl.Users) { us.Delete("app") })
@@ -85,11 +86,11 @@ func TestStartsWithoutBadStoredUserOrSetting(t *testing.T) {
 // The next leader accepts, unchanged, every value that CONFIG SET stores.
 func TestStoredSettingsLoadAgain(t *testing.T) {
 	values := strings.Fields("0 1 +7 007 -1 64 1kb 1.5gb 8191pb 9223372036854775807 KEA Ag$ Em K x YES no ALLKEYS-LRU AllChannels")
-	for _, s := range newAccessServer(t, Config{}).settings.mu.list {
+	for _, s := range newAccessServer(t, func(*Config) {}).settings.mu.list {
 		for _, given := range append(values, "", " a\x00\n") {
-			stored, fault := s.check(given)
-			if again, faultAgain := s.check(stored); fault == "" && (faultAgain != "" || again != stored) {
-				t.Errorf("%s %q is stored as %q and loaded as %q: %s", s.name, given, stored, again, faultAgain)
+			fault, stored := s.Set(given), s.Get()
+			if faultAgain, again := s.Set(stored), s.Get(); fault == "" && (faultAgain != "" || again != stored) {
+				t.Errorf("%s %q is stored as %q and loaded as %q: %s", s.Config, given, stored, again, faultAgain)
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/frontend/resp/resptest"
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
@@ -109,12 +110,18 @@ func (e *mapEngine) release() {
 	flushAll(flush)
 }
 
+func testConfig(e Engine, loops []*netpoll.Loop) Config {
+	settings := config.DefaultRouter()
+	settings.Clients = "127.0.0.1:0"
+	return DefaultConfig(settings, e, loops)
+}
+
 // startPort starts a port over a map; adjust may change its configuration.
 func startPort(t testing.TB, adjust func(*Config)) (*Server, *mapEngine) {
 	t.Helper()
 	e := newMapEngine()
 	loops, stop := startLoops(t, e.Submit)
-	cfg := DefaultConfig("127.0.0.1:0", e, loops)
+	cfg := testConfig(e, loops)
 	if adjust != nil {
 		adjust(&cfg)
 	}

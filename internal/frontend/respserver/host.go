@@ -4,7 +4,6 @@ import (
 	"os"
 	"runtime/metrics"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/command/script"
@@ -51,22 +50,14 @@ func (h *host) Configure(changes []resp.Setting) *resp.SettingError {
 	if err := h.settings.set(changes); err != nil {
 		return err
 	}
-	h.configureBroker(changes)
+	h.WithBroker(h.server().configureBroker)
 	return nil
 }
 
-// configureBroker applies the settings that belong to the pub/sub broker.
-func (h *host) configureBroker(settings []resp.Setting) {
-	for _, c := range settings {
-		switch c.Name {
-		case "notify-keyspace-events":
-			e, _ := pubsub.ParseEvents(c.Value)
-			h.WithBroker(func(b *pubsub.Broker) { b.SetEvents(e) })
-		case "tracking-table-max-keys":
-			n, _ := strconv.Atoi(c.Value)
-			h.WithBroker(func(b *pubsub.Broker) { b.SetTrackingLimit(n) })
-		}
-	}
+// configureBroker passes the broker its settings.
+func (s *Server) configureBroker(b *pubsub.Broker) {
+	b.SetEvents(s.Settings().KeyspaceEvents)
+	b.SetTrackingLimit(s.Settings().TrackedKeys)
 }
 
 // WithBroker implements resp.Host.
@@ -75,7 +66,7 @@ func (h *host) WithBroker(f func(*pubsub.Broker)) { h.server().withBroker(f) }
 // BeginBatch implements resp.Host.
 func (h *host) BeginBatch() (micros int64, checks resp.Checks) {
 	checks = resp.Checks(h.hub.checks.Load() | h.pause.checks.Load() | h.users.checks.Load())
-	if limit := h.settings.limit.Load(); limit.Refuses(h.keyspace.Load()) {
+	if h.server().Settings().Limit.Refuses(h.keyspace.Load()) {
 		checks |= resp.CheckMaxMemory
 	}
 	return h.Micros(), checks
@@ -172,7 +163,7 @@ func (h *host) ServerInfo() resp.ServerInfo {
 	f := resp.ServerInfo{
 		RunID: s.runID, TCPPort: s.port(), ProcessID: os.Getpid(), Report: s.cfg.Report,
 		UptimeSeconds: s.unixSeconds() - s.started, ConnectedClients: int64(s.connCount()), PausedClients: s.pausedClients(),
-		BlockedClients: s.blocked.Load(), Loading: s.loading.Load(), MaxClients: int64(s.settings.maxClients()), Limit: s.Limit(), MemoryLimit: s.cfg.Memory,
+		BlockedClients: s.blocked.Load(), Loading: s.loading.Load(), MaxClients: int64(s.Settings().AllowedClients()), Limit: s.Settings().Limit, MemoryLimit: s.cfg.Memory,
 		TotalConnections: s.stats.opened.Load(), RejectedConnections: s.stats.rejected.Load(),
 		ExpiredKeys: s.stats.expired.Load(), ExpiredFields: s.stats.expiredFields.Load(),
 		EvictedKeys: s.stats.evicted.Load(), DataBytes: int64(s.keyspace.Load().Bytes),

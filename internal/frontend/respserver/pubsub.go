@@ -36,7 +36,7 @@ type pubsubHub struct {
 
 func (s *Server) initHub() {
 	h := &s.hub
-	h.mu.broker = pubsub.New(int(s.cfg.TrackedKeys), s.enqueueMessage)
+	h.mu.broker = pubsub.New(s.Settings().TrackedKeys, s.enqueueMessage)
 	h.mu.at = math.MaxInt64
 	h.mu.timer = time.AfterFunc(time.Hour, s.invalidateExpired)
 	h.mu.timer.Stop()

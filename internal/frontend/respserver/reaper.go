@@ -23,7 +23,7 @@ func (s *Server) runReaper() {
 }
 
 func (s *Server) reapIdle(now int64) {
-	timeout := s.settings.timeout()
+	timeout := s.Settings().IdleSeconds
 	for _, c := range s.connections() {
 		c.checkIdle(now, timeout)
 	}

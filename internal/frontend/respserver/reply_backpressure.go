@@ -20,7 +20,7 @@ type replyBudget struct {
 }
 
 func (a *replyBudget) init(cfg *Config) {
-	a.limit, a.lendable = cfg.ReplyBytes, cfg.ValueBytes
+	a.limit, a.lendable = cfg.Settings.ReplyBytes, cfg.Settings.Core.LargeBytes
 	a.hard = a.limit + a.lendable + int64(max(cfg.Limits.MaxReply, cfg.LongestReply)) // one reply may exceed both
 }
 

@@ -79,7 +79,7 @@ func TestClientsThatDoNotRead(t *testing.T) {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			s, _ := startPort(t, func(c *Config) {
 				disableReaper(c) // otherwise the first could be disconnected before the last is blocked
-				c.ReplyBytes = limit
+				c.Settings.ReplyBytes = limit
 			})
 			startHogs(t, s, n, 4000, size)
 			held := int64(0)
@@ -110,7 +110,7 @@ func TestClientsThatDoNotReadAreDisconnected(t *testing.T) {
 	s, _ := startPort(t, func(c *Config) {
 		disableReaper(c)
 		collectEvents(events)(c)
-		c.ReplyBytes = 4 << 20
+		c.Settings.ReplyBytes = 4 << 20
 	})
 	const clients = 60 // more clients get closer to the limit
 	startHogs(t, s, clients, 4000, 16<<10)
@@ -137,7 +137,7 @@ func TestReplyHardLimit(t *testing.T) {
 	s, _ := startPort(t, func(c *Config) {
 		disableReaper(c)
 		collectEvents(events)(c)
-		c.ReplyBytes, c.ValueBytes, c.Limits.MaxReply, c.Limits.MaxValue = 1<<20, 1<<20, 12<<20, 16<<20
+		c.Settings.ReplyBytes, c.Settings.Core.LargeBytes, c.Limits.MaxReply, c.Limits.MaxValue = 1<<20, 1<<20, 12<<20, 16<<20
 	})
 	const size = 12 << 20 // the kernel buffers part of it
 	value := strings.Repeat("x", size)

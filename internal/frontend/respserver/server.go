@@ -105,7 +105,6 @@ type Stats struct {
 
 // New returns a Server that does not listen yet.
 func New(cfg Config) *Server {
-	cfg.applyDefaults()
 	s := &Server{cfg: cfg, probeLimits: cfg.Limits, done: make(chan struct{})}
 	if cfg.Cluster != nil {
 		s.cfg.Limits.Databases = 1
@@ -116,18 +115,18 @@ func New(cfg Config) *Server {
 	s.counters.Counters = resp.NewCounters()
 	s.scripts.Cache, s.scripts.store = script.NewCache(script.CacheBytes), cfg.CodeStore
 	s.scripts.Restore(cfg.Code)
-	s.requests.init(cfg.RequestBytes)
+	s.requests.init(cfg.Settings.RequestBytes)
 	s.replies.init(&cfg)
 	s.values.init(&s.replies, cfg.Engine.Freed)
 	s.mu.conns = map[step.ConnID]*Conn{}
 	s.mu.empty = make(chan struct{})
 	s.clock.Store(time.Now().Unix())
 	s.started = s.clock.Load()
-	s.users.path, s.users.mu.Users = cfg.UsersFile, acl.New(cfg.Password)
-	s.settings.init(&s.cfg, &s.users)
+	s.users.path, s.users.mu.Users = cfg.Settings.UsersFile, acl.New(cfg.Settings.Password)
+	s.settings.init(&s.cfg, &s.users, s.port)
 	s.keyspace.Store(new(step.Stored))
 	s.initHub()
-	(*host)(s).configureBroker(s.settings.list()) // with the changes made under earlier leaders
+	s.withBroker(s.configureBroker) // with the changes made under earlier leaders
 	s.initPause()
 	s.gate.init(s)
 	return s
@@ -139,8 +138,8 @@ func (s *Server) Start() error {
 	if err := s.users.start(&s.cfg); err != nil {
 		return fmt.Errorf("the users file can't be loaded: %w; correct it, or choose another --users-file", err)
 	}
-	if s.listener = s.cfg.Listener; s.listener == nil && s.cfg.Addr != "" {
-		l, err := net.Listen("tcp", s.cfg.Addr)
+	if s.listener = s.cfg.Listener; s.listener == nil && s.cfg.Settings.Clients != "" {
+		l, err := net.Listen("tcp", s.cfg.Settings.Clients)
 		if err != nil {
 			return fmt.Errorf("the client port can't be opened: %w; choose another --clients", err)
 		}
@@ -152,7 +151,6 @@ func (s *Server) Start() error {
 		}
 		return fmt.Errorf("the TLS client port can't be opened: %w; choose another --tls-port", err)
 	}
-	s.settings.setPort(s.port())
 	if s.cfg.Cluster != nil {
 		s.announced = s.cfg.Cluster.Routers(s.Addr(), s.TLSAddr())
 	}
@@ -212,15 +210,6 @@ func (s *Server) runningScripts() step.RunningScripts {
 // SetLoading sets INFO's loading field, which shows that requests are waiting for servers.
 func (s *Server) SetLoading(yes bool) { s.loading.Store(yes) }
 
-// MaxClients returns the effective connection limit: the setting, capped by the open file limit.
-func (s *Server) MaxClients() int { return s.settings.maxClients() }
-
-// Limit returns the current maxmemory settings: see step.Effects.Limit.
-func (s *Server) Limit() step.Limit { return *s.settings.limit.Load() }
-
-// BusyMillis returns the current busy-reply-threshold: see step.Effects.BusyMillis.
-func (s *Server) BusyMillis() int64 { return s.settings.busyThreshold.Load() }
-
 // Stats returns the current counters.
 func (s *Server) Stats() Stats {
 	s.counters.Lock()
@@ -230,7 +219,7 @@ func (s *Server) Stats() Stats {
 	s.counters.Unlock()
 	held := s.keyspace.Load()
 	return Stats{
-		Hits: hits, Misses: misses, Latency: took, Keys: int64(held.Keys), Limit: int64(s.Limit().Bytes), Started: s.started, Backup: s.settings.backup.Load(),
+		Hits: hits, Misses: misses, Latency: took, Keys: int64(held.Keys), Limit: s.Settings().Limit.Bytes, Started: s.started, Backup: s.Settings().BackupTime,
 		Clients: s.connCount(), Blocked: s.blocked.Load(), RequestBytes: s.requests.used(), ReplyBytes: s.replies.used.Load(),
 		Opened: s.stats.opened.Load(), Rejected: s.stats.rejected.Load(), Commands: commands, Errors: failed,
 		Denied: s.stats.denied.Load(), Expired: s.stats.expired.Load(),

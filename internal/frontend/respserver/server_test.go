@@ -99,7 +99,7 @@ func wantClosed(t *testing.T, events chan Event, reason string) {
 func TestMaxClients(t *testing.T) {
 	events := make(chan Event, 10)
 	s, _ := startPort(t, func(c *Config) {
-		c.MaxClients = 1
+		c.Settings.MaxClients = 1
 		collectEvents(events)(c)
 	})
 	first := dial(t, s)
@@ -149,7 +149,7 @@ func TestSlowReaders(t *testing.T) {
 		wait   time.Duration // simulated time between stall checks
 		reason string
 	}{
-		{"much", func(c *Config) { c.MaxOutput, c.ReplyBytes = 8<<20, 1<<30 }, 0, reasonOutput},
+		{"much", func(c *Config) { c.MaxOutput, c.Settings.ReplyBytes = 8<<20, 1<<30 }, 0, reasonOutput},
 		{"long", disableReaper, 2 * time.Minute, reasonNotReading},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -201,7 +201,7 @@ func TestIdleClients(t *testing.T) {
 	})
 	checkAfter := func(wait time.Duration) {
 		for _, c := range s.connections() { // checkIdle skips a busy connection
-			c.checkIdle(time.Now().Add(wait).Unix(), s.settings.timeout())
+			c.checkIdle(time.Now().Add(wait).Unix(), s.Settings().IdleSeconds)
 		}
 	}
 	ends := func(wait time.Duration, reason string) {
@@ -228,7 +228,7 @@ func TestIdleClients(t *testing.T) {
 
 // Above the request budget one connection at a time proceeds, so all of them finish.
 func TestBudgetOfRequestBytes(t *testing.T) {
-	s, _ := startPort(t, func(c *Config) { c.RequestBytes = 300_000 })
+	s, _ := startPort(t, func(c *Config) { c.Settings.RequestBytes = 300_000 })
 	const clients, size = 6, 3 << 20
 	head := fmt.Sprintf("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n", size)
 	body := strings.Repeat("x", size) + "\r\n"
@@ -317,7 +317,7 @@ func TestTurnOffGivesUp(t *testing.T) {
 }
 
 func TestPassword(t *testing.T) {
-	s, _ := startPort(t, func(c *Config) { c.Password = "secret" })
+	s, _ := startPort(t, func(c *Config) { c.Settings.Password = "secret" })
 	k := dial(t, s)
 	k.send("PING\r\nAUTH secret\r\nPING\r\nCONFIG SET requirepass ''\r\n")
 	k.want("-NOAUTH Authentication required.", "+OK", "+PONG", "+OK")
@@ -402,7 +402,7 @@ func TestClientsThatVanish(t *testing.T) {
 // CONFIG SET applies the values that it accepts, and gives a reason for those that it can't apply. CONFIG
 // GET shows the values in effect.
 func TestSettings(t *testing.T) {
-	s, _ := startPort(t, func(c *Config) { c.MaxClients = 100 })
+	s, _ := startPort(t, func(c *Config) { c.Settings.MaxClients = 100 })
 	k := dial(t, s)
 	failed := func(name, why string) string {
 		return "-ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + why

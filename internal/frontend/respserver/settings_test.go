@@ -10,35 +10,36 @@ import (
 
 // A change made under an earlier leader applies, unless this router was started with a different value.
 func TestChangedSettings(t *testing.T) {
-	var s settings
-	us := users{}
-	us.mu.Users = acl.New("new")
-	cfg := DefaultConfig("", nil, nil)
-	cfg.Password = "new"
-	cfg.Changed = []Change{{"timeout", "0", "7"}, {"requirepass", "old", "changed"}, {"gone", "", "x"}}
-	s.init(&cfg, &us)
-	if s.timeout() != 7 || us.mu.Authenticate(acl.Default, "new") == nil {
-		t.Errorf("timeout %d, %s", s.timeout(), us.mu.All())
+	s := newAccessServer(t, func(c *Config) {
+		c.Settings.Password = "new"
+		c.Changed = []Change{{"timeout", "0", "7"}, {"requirepass", "old", "changed"}, {"gone", "", "x"}}
+	})
+	if s.Settings().IdleSeconds != 7 || s.users.mu.Authenticate(acl.Default, "new") == nil {
+		t.Errorf("timeout %d, %s", s.Settings().IdleSeconds, s.users.mu.All())
+	}
+}
+
+func TestRefusedChangeDoesNotTakeEffectWithTheNext(t *testing.T) {
+	s := newAccessServer(t, func(*Config) {})
+	refused := s.settings.set([]resp.Setting{{Name: "timeout", Value: "7"}, {Name: "maxmemory", Value: "much"}})
+	err := s.settings.set([]resp.Setting{{Name: "maxmemory", Value: "1kb"}})
+	if got := s.Settings(); refused == nil || err != nil || got.IdleSeconds != 0 || got.Limit.Bytes != 1024 {
+		t.Errorf("timeout %d, maxmemory %d, errors %v and %v", got.IdleSeconds, got.Limit.Bytes, refused, err)
 	}
 }
 
 // A change by alias is stored under the setting's name, so that the next leader finds only the latest value.
 func TestSettingAlias(t *testing.T) {
-	var first, next settings
-	us := users{}
-	us.mu.Users = acl.New("")
-	cfg := DefaultConfig("", nil, nil)
-	cfg.BusyMillis = 5000
-	cfg.Change = func(c Change) { cfg.Changed = append(cfg.Changed, c) }
-	first.init(&cfg, &us)
-	err := first.set([]resp.Setting{{Name: "lua-time-limit", Value: "70"}})
-	if err != nil || !slices.Equal(cfg.Changed, []Change{{"busy-reply-threshold", "5000", "70"}}) {
-		t.Fatalf("stored %v, error %v", cfg.Changed, err)
+	var stored []Change
+	first := newAccessServer(t, func(cfg *Config) { cfg.Change = func(c Change) { stored = append(stored, c) } })
+	err := first.settings.set([]resp.Setting{{Name: "lua-time-limit", Value: "70"}})
+	if err != nil || !slices.Equal(stored, []Change{{"busy-reply-threshold", "5000", "70"}}) {
+		t.Fatalf("stored %v, error %v", stored, err)
 	}
-	next.init(&cfg, &us)
+	next := newAccessServer(t, func(c *Config) { c.Changed = stored })
 	for _, name := range []string{"busy-reply-threshold", "lua-time-limit"} {
-		if !slices.Contains(next.list(), resp.Setting{Name: name, Value: "70"}) || next.busyThreshold.Load() != 70 {
-			t.Errorf("%s is not 70: %d in effect, %v", name, next.busyThreshold.Load(), next.list())
+		if !slices.Contains(next.settings.list(), resp.Setting{Name: name, Value: "70"}) || next.Settings().BusyMillis != 70 {
+			t.Errorf("%s is not 70: %d in effect, %v", name, next.Settings().BusyMillis, next.settings.list())
 		}
 	}
 }

@@ -8,9 +8,6 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/resp"
 )
 
-// maxSlowLogLen is the largest slowlog-max-len. An entry takes less than 1 KB.
-const maxSlowLogLen = 100_000
-
 // slowLog holds the entries of SLOWLOG, oldest first, and the LATENCY monitor.
 type slowLog struct {
 	sync.Mutex
@@ -21,7 +18,7 @@ type slowLog struct {
 
 // LatencyThreshold implements resp.Host.
 func (h *host) LatencyThreshold() int64 {
-	if from := h.settings.latencyThreshold.Load(); from > 0 {
+	if from := h.server().Settings().LatencyMillis; from > 0 {
 		return from
 	}
 	return math.MaxInt64
@@ -35,14 +32,14 @@ func (h *host) WithLatencyMonitor(use func(l *resp.LatencyMonitor)) {
 }
 
 // SlowLogThreshold implements resp.Host.
-func (h *host) SlowLogThreshold() int64 { return h.settings.slowThreshold.Load() }
+func (h *host) SlowLogThreshold() int64 { return h.server().Settings().SlowLogMicros }
 
 // AddSlowCommand implements resp.Host.
 func (h *host) AddSlowCommand(c resp.SlowCommand) {
 	if conn := h.server().findConn(c.Conn); conn != nil {
 		c.Addr = conn.addr
 	}
-	l, limit := &h.slow, int(h.settings.slowMax.Load())
+	l, limit := &h.slow, h.server().Settings().SlowLogLen
 	l.Lock()
 	defer l.Unlock()
 	c.ID = l.next

@@ -28,7 +28,7 @@ func TestIncompleteCommandsTimeOut(t *testing.T) {
 	s, _ := startPort(t, func(c *Config) {
 		disableReaper(c)
 		collectEvents(events)(c)
-		c.RequestBytes = 1 << 20
+		c.Settings.RequestBytes = 1 << 20
 	})
 	halfSent(t, s)
 	now := monoMillis()
@@ -120,7 +120,7 @@ func TestOpenTransactionUnderPressure(t *testing.T) {
 	s, _ := startPort(t, func(c *Config) {
 		disableReaper(c)
 		collectEvents(events)(c)
-		c.RequestBytes = 1 << 20
+		c.Settings.RequestBytes = 1 << 20
 	})
 	k, now := dial(t, s), monoMillis()
 	k.send("MULTI\r\n")

@@ -25,11 +25,11 @@ func listenLoopback(t *testing.T) net.Listener {
 func TestStartFailure(t *testing.T) {
 	taken := listenLoopback(t).Addr().String()
 	for flag, adjust := range map[string]func(*Config){
-		"--clients":    func(c *Config) { c.Addr = taken },
-		"--tls-port":   func(c *Config) { c.TLS, c.TLSAddr = new(tls.Config), taken },
-		"--users-file": func(c *Config) { c.UsersFile = filepath.Join(t.TempDir(), "missing") },
+		"--clients":    func(c *Config) { c.Settings.Clients = taken },
+		"--tls-port":   func(c *Config) { c.TLS, c.Settings.TLSPort = new(tls.Config), taken },
+		"--users-file": func(c *Config) { c.Settings.UsersFile = filepath.Join(t.TempDir(), "missing") },
 	} {
-		cfg := DefaultConfig("127.0.0.1:0", newMapEngine(), nil)
+		cfg := testConfig(newMapEngine(), nil)
 		adjust(&cfg)
 		s := New(cfg)
 		if err := s.Start(); err == nil || !strings.Contains(err.Error(), flag) {
@@ -61,7 +61,7 @@ func (e *stallingEngine) Attach(c Replies) step.ConnID {
 // count toward maxclients.
 func TestMaxClientsWithConcurrentAdmission(t *testing.T) {
 	e := &stallingEngine{stalled: make(chan struct{}), resume: make(chan struct{})}
-	s, _ := startPort(t, func(c *Config) { c.MaxClients, e.Engine, c.Engine = 1, c.Engine, e })
+	s, _ := startPort(t, func(c *Config) { c.Settings.MaxClients, e.Engine, c.Engine = 1, c.Engine, e })
 	first := dial(t, s)
 	<-e.stalled
 	l := listenLoopback(t)

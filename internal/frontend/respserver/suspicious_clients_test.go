@@ -37,7 +37,7 @@ func TestHTTPIsCutOff(t *testing.T) {
 func TestWrongPasswordsAreReportedAndCounted(t *testing.T) {
 	events := make(chan Event, 10)
 	s, _ := startPort(t, func(c *Config) {
-		c.Password = "secret"
+		c.Settings.Password = "secret"
 		collectEvents(events)(c)
 	})
 	k := dial(t, s)

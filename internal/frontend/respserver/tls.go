@@ -28,7 +28,7 @@ func (s *Server) listenTLS() (err error) {
 		return nil
 	}
 	if s.tlsPort.listener = s.cfg.TLSListener; s.tlsPort.listener == nil {
-		s.tlsPort.listener, err = net.Listen("tcp", s.cfg.TLSAddr)
+		s.tlsPort.listener, err = net.Listen("tcp", s.cfg.Settings.TLSPort)
 	}
 	return err
 }
@@ -43,7 +43,7 @@ func (s *Server) TLSAddr() net.Addr {
 
 // acceptTLS performs the TLS handshake in a goroutine, then serves the client.
 func (s *Server) acceptTLS(nc net.Conn) {
-	if !s.tlsPort.beginHandshake(nc, s.settings.maxClients()) {
+	if !s.tlsPort.beginHandshake(nc, s.Settings().AllowedClients()) {
 		s.stats.rejected.Add(1)
 		s.cfg.Observe(Event{Kind: EventRejected, Addr: nc.RemoteAddr().String(), Reason: reasonLimit})
 		_ = nc.Close()

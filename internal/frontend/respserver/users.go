@@ -50,7 +50,7 @@ const usersRow = "users"
 // start loads the ACL file, then applies the changes that clients made under earlier leaders, unless the
 // file has changed. A changed startup password overrides only that of the default user.
 func (u *users) start(cfg *Config) error {
-	u.mu.password = checksum(cfg.Password)
+	u.mu.password = checksum(cfg.Settings.Password)
 	if _, err := u.load((*acl.Users).LoadAtStart); err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (u *users) start(cfg *Config) error {
 		if !sameFile {
 			us.Changes++ // overwrite the stored users, so that restoring the old file does not revive them
 		} else if us.Restore(cfg.Changed[i].To); password != u.mu.password {
-			us.SetDefaultPassword(cfg.Password)
+			us.SetDefaultPassword(cfg.Settings.Password)
 		}
 	})
 	return nil

@@ -1,7 +1,5 @@
 package wire
 
-import "strings"
-
 // Policy is the eviction policy, which selects the keys to remove when the store exceeds its memory limit.
 // The names match Redis' maxmemory-policy setting.
 type Policy uint8
@@ -24,21 +22,11 @@ var policyNames = [...]string{
 	OnlyVolatile | Random: "volatile-random", OnlyVolatile | FirstExpires: "volatile-ttl",
 }
 
-// ParsePolicy parses a policy name, ignoring case.
-func ParsePolicy(name string) (p Policy, ok bool) {
-	for i, n := range policyNames {
-		if n != "" && strings.EqualFold(n, name) {
-			return Policy(i), true
-		}
-	}
-	return 0, false
-}
-
-// PolicyNames returns the names of all policies.
-func PolicyNames() (list []string) {
-	for _, n := range policyNames {
-		if n != "" {
-			list = append(list, n)
+// Policies returns all policies.
+func Policies() (list []Policy) {
+	for p := range Policy(len(policyNames)) {
+		if p.Known() {
+			list = append(list, p)
 		}
 	}
 	return list

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// DefaultSentinelName is the default of --sentinel-name, and the name in Redis' example configuration.
-const DefaultSentinelName = "mymaster"
+// defaultSentinelName is the default of --sentinel-name, and the name in Redis' example configuration.
+const defaultSentinelName = "mymaster"
 
 // Discovery holds the settings with which clients find the leader.
 type Discovery struct {
@@ -53,7 +53,7 @@ func ParseAnnounced(text string) (a Announced, err error) {
 // CheckSentinelName returns an error if name cannot be part of Sentinel's events and of its INFO.
 func CheckSentinelName(name string) error {
 	if !isWord(name) || strings.ContainsAny(name, ",=") {
-		return fmt.Errorf("%q is not a name such as %s: at most 255 printable ASCII characters, without spaces, commas or =", name, DefaultSentinelName)
+		return fmt.Errorf("%q is not a name such as %s: at most 255 printable ASCII characters, without spaces, commas or =", name, defaultSentinelName)
 	}
 	return nil
 }
@@ -62,46 +62,30 @@ func isWord(text string) bool {
 	return text != "" && len(text) <= 255 && !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
-// sentinelAddress returns --sentinel as an address. It may be only a port.
-func (r *routerFlags) sentinelAddress() string {
-	if r.Sentinel == off {
-		return ""
-	}
-	return portToAddress(r.Sentinel)
-}
-
-// discovery parses the flags of Sentinel and Cluster. s holds the ports and the routers.
-func (r *routerFlags) discovery(f *validator, s *Router) Discovery {
-	d := Discovery{Sentinel: r.sentinelAddress(), SentinelName: r.SentinelName, Cluster: r.Cluster}
-	if d.Sentinel != "" {
-		f.listen("sentinel", d.Sentinel)
-	}
-	if err := CheckSentinelName(d.SentinelName); err != nil {
+// resolveDiscovery checks the flags of Sentinel and Cluster. Call it once the ports and the routers are known.
+func (r *Router) resolveDiscovery(f *validator) {
+	if err := CheckSentinelName(r.SentinelName); err != nil {
 		f.add("sentinel-name", "%v", err)
 	}
-	if d.Sentinel == "" && !d.Cluster {
-		if r.Announce != "" {
+	if r.Sentinel == "" && !r.Cluster {
+		if f.text["announce"] != "" {
 			f.warn("announce", "has no effect without --sentinel or --cluster")
 		}
-		return d
+	} else if r.Announce = f.announced(r.Routers); !slices.Contains(f.invalid, "announce") {
+		r.checkAnnouncedPorts(f)
 	}
-	before := f.count()
-	if d.Announce = r.announced(f, s.Routers); f.count() == before {
-		checkAnnouncedPorts(f, &d, s)
-	}
-	return d
 }
 
 // announced parses --announce. Its default is the hosts of the routers.
-func (r *routerFlags) announced(f *validator, routers []string) (list []Announced) {
-	if r.Announce == "" {
+func (f *validator) announced(routers []string) (list []Announced) {
+	if f.text["announce"] == "" {
 		for _, address := range routers {
 			host, _, _ := net.SplitHostPort(address)
 			list = append(list, Announced{Host: host})
 		}
 		return list
 	}
-	for _, text := range Addresses(r.Announce) {
+	for _, text := range Addresses(f.text["announce"]) {
 		a, err := ParseAnnounced(text)
 		if err != nil {
 			f.add("announce", "%v", err)
@@ -115,16 +99,16 @@ func (r *routerFlags) announced(f *validator, routers []string) (list []Announce
 }
 
 // checkAnnouncedPorts checks that the routers get distinct addresses, and that each has valid ports.
-func checkAnnouncedPorts(f *validator, d *Discovery, s *Router) {
-	main, _ := splitAddress(cmp.Or(s.Clients, s.TLSPort))
+func (r *Router) checkAnnouncedPorts(f *validator) {
+	main, _ := splitAddress(cmp.Or(r.Clients, r.TLSPort))
 	var seen []Announced
-	for _, a := range d.Announce {
+	for _, a := range r.Announce {
 		if a.Port = cmp.Or(a.Port, main); slices.Contains(seen, a) {
 			f.add("announce", "two routers would be announced as %s: list the address at which clients reach each router", a)
 			return
 		}
 		seen = append(seen, a)
-		for _, address := range []string{d.Sentinel, s.TLSPort} {
+		for _, address := range []string{r.Sentinel, r.TLSPort} {
 			own, _ := splitAddress(address)
 			if port := own + a.Port - main; own != 0 && main != 0 && (port < 1 || port > math.MaxUint16) {
 				f.add("announce", "%s would announce port %d as %d, because all ports keep their distance from the client port", a, own, port)

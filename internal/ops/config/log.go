@@ -13,11 +13,25 @@ type Log struct {
 	Level   zapcore.Level
 }
 
-func (l *logFlags) read(f *validator) Log {
-	console := f.choice("log", l.Log, "json", "console") == "console"
-	level := f.choice("log-level", l.LogLevel, "debug", "info", "warn", "error")
-	parsed, _ := zapcore.ParseLevel(level) // choice has recorded any error
-	return Log{Console: console, Level: parsed}
+func (l *Log) rows() []Setting {
+	return []Setting{
+		{flag: "log", value: either(&l.Console, "json", "console"), initial: "json",
+			help: "Format of the log on standard error: json or console."},
+		{flag: "log-level", value: choice(&l.Level, zap.DebugLevel, zap.InfoLevel, zap.WarnLevel, zap.ErrorLevel), initial: "info",
+			Config: "loglevel", configValue: constant(redisLevel(l.Level)), Fixed: "--log-level sets it",
+			help: "Minimum level to log: debug, info, warn or error."},
+	}
+}
+
+// redisLevel returns the Redis name of a log level.
+func redisLevel(l zapcore.Level) string {
+	switch {
+	case l < zapcore.InfoLevel:
+		return "debug"
+	case l == zapcore.InfoLevel:
+		return "notice"
+	}
+	return "warning"
 }
 
 // Logger returns a logger that writes to standard error, as JSON lines or as console text.

@@ -1,9 +1,11 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -25,7 +27,7 @@ const (
 
 // commands are the subcommands of both programs. All flags are global, so that healthcheck sees --ops.
 type commands struct {
-	Version     kong.VersionFlag `env:"-" help:"Print the version and exit."`
+	Version     kong.VersionFlag `help:"Print the version and exit."`
 	Run         struct{}         `cmd:"" default:"1" help:"Run the service (the default)."`
 	Healthcheck struct{}         `cmd:"" help:"Query the running process on its ops port. Exit status: 0 healthy, 1 unhealthy. Needs no shell."`
 }
@@ -33,7 +35,9 @@ type commands struct {
 // program describes one program to kong.
 type program struct {
 	name, about, version string
-	flags                any // pointer to a struct with commands and flags embedded
+	flags                []Setting
+	resolve              func(*validator) // runs after the rows are parsed
+	summary              *Summary         // filled in by parse
 }
 
 // Summary describes the settings for the startup log.
@@ -56,56 +60,76 @@ func (s *Summary) LogStart(log *zap.Logger, message string) {
 	}
 }
 
-// nonDefaultSettings formats the non-default settings as flags, for the log. The values of flags tagged
-// secret are redacted.
-func nonDefaultSettings(k *kong.Kong) string {
-	var list []string
-	for _, flag := range k.Model.Flags {
-		value := fmt.Sprint(flag.Target)
-		switch {
-		case flag.IsBool() && value == "false", flag.Name == "help", value == flag.Default:
-			continue
-		case flag.Tag.Has("secret"):
-			value = "(secret)"
+// flagStruct returns the struct from which kong learns the flags, with one field for each row. Values are read
+// as strings, so that all errors can be found before the first is reported.
+func (p program) flagStruct() reflect.Value {
+	fields := make([]reflect.StructField, len(p.flags))
+	for i, s := range p.flags {
+		tag := fmt.Sprintf("name:%q env:%q help:%q", s.flag, strings.Join(s.variables(), ","), s.helpText())
+		for key, text := range map[string]string{"default": s.defaultText(), "placeholder": s.placeholder, "aliases": s.flagAlias} {
+			if text != "" {
+				tag += fmt.Sprintf(" %s:%q", key, text)
+			}
 		}
-		list = append(list, "--"+flag.Name+"="+value)
+		fields[i] = reflect.StructField{Name: fmt.Sprint("Flag", i), Type: reflect.TypeFor[string](), Tag: reflect.StructTag(tag)}
+		if s.value.isBool {
+			fields[i].Type = reflect.TypeFor[bool]()
+		}
 	}
-	return strings.Join(list, " ")
+	return reflect.New(reflect.StructOf(fields))
 }
 
-// parse fills in the flags. Syntax errors of the command line are collected too, so that an unknown flag
-// hides no other error.
-func (p program) parse(args []string, out io.Writer, f *validator) (Command, Summary, error) {
-	done := false
-	k, err := kong.New(p.flags,
+// parse reads the command line and the environment. Syntax errors of the command line are collected too, so
+// that an unknown flag hides no other error.
+func (p program) parse(args []string, out io.Writer) (Command, error) {
+	done, given := false, p.flagStruct()
+	k, err := kong.New(new(commands), kong.Embed(given.Interface()),
 		kong.Name(p.name), kong.Description(p.about), kong.Vars{"version": p.name + " " + p.version},
-		kong.DefaultEnvars("DS"), kong.Writers(out, out), kong.Exit(func(int) { done = true }),
-		kong.ConfigureHelp(kong.HelpOptions{Compact: true}))
+		kong.Writers(out, out), kong.Exit(func(int) { done = true }), kong.ConfigureHelp(kong.HelpOptions{Compact: true}))
 	if err != nil {
-		return Done, Summary{}, fmt.Errorf("settings of %s: %w", p.name, err)
+		return Done, fmt.Errorf("settings of %s: %w", p.name, err)
 	}
-	core := coreDefaults()
 	for _, flag := range k.Model.Flags {
 		for _, name := range flag.Envs {
 			if os.Getenv(name) == "" {
 				os.Unsetenv(name) // DS_READ= in a .env file selects the default
 			}
 		}
-		if value, ok := core[flag.Name]; ok {
-			flag.Default, flag.HasDefault = value, true
-		}
 	}
+	f := &validator{text: map[string]string{}}
 	ctx, err := k.Parse(filterArgs(k, args, f))
+	for i, s := range p.flags {
+		f.text[s.flag] = fmt.Sprint(given.Elem().Field(i))
+	}
 	switch {
 	case done:
-		return Done, Summary{}, nil
+		return Done, nil
 	case err != nil:
 		f.err(err)
-		return Done, Summary{}, f.result(p.name)
+		return Done, f.result(p.name)
 	case strings.HasPrefix(ctx.Command(), "healthcheck"):
-		return Healthcheck, Summary{}, nil
+		f.assign(slices.DeleteFunc(p.flags, func(s Setting) bool { return s.flag != "ops" }))
+		return Healthcheck, f.result(p.name)
 	}
-	return Serve, Summary{Settings: nonDefaultSettings(k), Unknown: strings.Join(unknownVariables(k), ", ")}, nil
+	changed := f.assign(p.flags)
+	p.resolve(f)
+	*p.summary = Summary{strings.Join(changed, " "), strings.Join(unknownVariables(k), ", "), strings.Join(f.warnings, "\n")}
+	return Serve, f.result(p.name)
+}
+
+// assign parses the text of each flag into its field. It returns the flags that differ from their defaults,
+// for the log.
+func (f *validator) assign(flags []Setting) (changed []string) {
+	for _, s := range flags {
+		text, initial := f.text[s.flag], s.defaultText()
+		if text != cmp.Or(initial, pick(s.value.isBool, "false", "")) {
+			changed = append(changed, "--"+s.flag+"="+pick(s.secret, "(secret)", text))
+		}
+		if s.value.parse != nil && (text != "" || initial != "") {
+			s.value.parse(f, s.flag, text)
+		}
+	}
+	return changed
 }
 
 // filterArgs reports and removes the arguments at which kong would stop: unknown flags and words, and flags

@@ -44,7 +44,7 @@ func TestRouterDefaults(t *testing.T) {
 		t.Errorf("core %+v, want %+v", r.Core, want)
 	}
 	if r.Servers != "127.0.0.1:7400" || r.Clients != ":6379" || r.Ops != ":8400" || r.Password != "" ||
-		r.RequestBytes != requests || r.MaxKey != 64<<10 || r.MaxClients != 10000 || r.Script != (script.Limits{}) || r.BusyMillis != 5000 || r.Log != (Log{}) {
+		r.RequestBytes != requests || r.MaxKey != 64<<10 || r.MaxClients != 10000 || r.Script != (script.Limits{}) || r.BusyMillis != 5000 || r.Logging != (Log{}) {
 		t.Errorf("settings %+v", r)
 	}
 }
@@ -98,11 +98,11 @@ func TestEachSettingIsFlagAndVariable(t *testing.T) {
 		{"large-budget", "80MiB", func(r Router) any { return r.RequestBytes }, int64(40 << 20)},
 		{"page-cache", "3MiB", func(r Router) any { return r.Core.Trees.CacheBytes }, 3 << 20},
 		{"large-budget", "auto", func(r Router) any { return r.Core.LargeBytes + r.RequestBytes }, memoryLimit() / 4},
-		{"answer-budget", "3MiB", func(r Router) any { return r.AnswerBytes }, int64(3 << 20)},
-		{"answer-budget", "auto", func(r Router) any { return r.AnswerBytes }, min(memoryLimit()/16, 64<<20)},
+		{"answer-budget", "3MiB", func(r Router) any { return r.ReplyBytes }, int64(3 << 20)},
+		{"answer-budget", "auto", func(r Router) any { return r.ReplyBytes }, min(memoryLimit()/16, 64<<20)},
 		{"buffer-cap", "2GiB", func(r Router) any { return r.Core.BufferCap }, int64(2 << 30)},
-		{"log", "console", func(r Router) any { return r.Log.Console }, true},
-		{"log-level", "WARN", func(r Router) any { return r.Log.Level.String() }, "warn"},
+		{"log", "console", func(r Router) any { return r.Logging.Console }, true},
+		{"log-level", "WARN", func(r Router) any { return r.Logging.Level.String() }, "warn"},
 	}
 	for _, c := range cases {
 		t.Run(c.flag+"="+c.value, func(t *testing.T) {
@@ -165,8 +165,8 @@ func TestInvalidSettings(t *testing.T) {
 		{"unknown word", []string{"walk", "--log=xml"}, []string{`unexpected argument "walk"`, `"xml" is unknown`}},
 		{"no value", []string{"--log", "--databases=0", "--clients"}, []string{"--log needs a value", "--clients needs a value", `--databases (DS_DATABASES): "0"`}},
 		{"several", []string{"--colour", "red", "--log=xml", "--shape=round", "--max-key=0", "--durability=often", "--ops=x", "--duplication=9"},
-			[]string{"--colour is unknown", "--shape=round is unknown", `--ops (DS_OPS): "x"`, `"0" is not a size`,
-				`--duplication (DS_DUPLICATION): "9"`, `"often" is unknown`, `--log (DS_LOG): "xml" is unknown`}},
+			[]string{"--colour is unknown", "--shape=round is unknown", `--ops (DS_OPS): "x"`,
+				`--duplication (DS_DUPLICATION): "9"`, `"often" is unknown`, `"0" is not a size`, `--log (DS_LOG): "xml" is unknown`}},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -202,7 +202,7 @@ func TestServer(t *testing.T) {
 		t.Errorf("settings %+v, command %d, error %v", s, command, err)
 	}
 	_, _, err = ParseServer([]string{"--data=" + dir, "--number=64", "--zone=rack 1"}, "test", &bytes.Buffer{})
-	wantErrors(t, err, []string{"--router (DS_ROUTER): is missing", `--number (DS_NUMBER): "64" is not`, `"rack 1" is not a name`})
+	wantErrors(t, err, []string{`--number (DS_NUMBER): "64" is not`, "--router (DS_ROUTER): is missing", `"rack 1" is not a name`})
 	_, _, err = ParseServer([]string{"--data=" + dir, "--router=:7400"}, "test", &bytes.Buffer{})
 	wantErrors(t, err, []string{`":7400" is not a host and port`, "--number (DS_NUMBER): is missing"})
 

@@ -11,7 +11,7 @@ import (
 )
 
 // servers returns the listen address for servers. Without a secret it must be a loopback address.
-func (r *routerFlags) servers(f *validator) string {
+func (r *Router) servers(f *validator) string {
 	switch {
 	case r.Servers == "" && r.SecretFile == "":
 		return "127.0.0.1:7400"
@@ -33,19 +33,19 @@ func Loopback(address string) bool {
 }
 
 // password returns the default user's password, from --requirepass, --requirepass-file or --secret-file.
-func (r *routerFlags) password(f *validator) string {
-	switch {
-	case r.RequirepassFile != "":
-		if r.Requirepass != "" {
+func (r *Router) password(f *validator) string {
+	switch file := f.text["requirepass-file"]; {
+	case file != "":
+		if r.Password != "" {
 			f.add("requirepass-file", "conflicts with --requirepass: set only one of them")
 		}
-		text, err := secret.Read(r.RequirepassFile)
+		text, err := secret.Read(file)
 		if err != nil {
 			f.add("requirepass-file", "%v", err)
 		}
 		return f.checkPassword("requirepass-file", text)
-	case r.Requirepass != "":
-		return f.checkPassword("requirepass", r.Requirepass)
+	case r.Password != "":
+		return f.checkPassword("requirepass", r.Password)
 	}
 	return f.checkPassword("secret-file", secret.Password(r.SecretFile))
 }
@@ -58,33 +58,31 @@ func (f *validator) checkPassword(setting, password string) string {
 	return password
 }
 
-// usersFile checks that the ACL file at path can be loaded, and returns path.
-func (f *validator) usersFile(path, password string) string {
-	if path == "" {
-		return ""
+// LoadUsers returns the users of --users-file. The default user starts with the given password.
+func (r *Router) LoadUsers(password string) (*acl.Users, error) {
+	users := acl.New(password)
+	if r.UsersFile == "" {
+		return users, nil
 	}
-	text, err := os.ReadFile(path)
-	if err == nil {
-		err = acl.New(password).LoadAtStart(path, string(text))
-	}
+	text, err := os.ReadFile(r.UsersFile)
 	if err != nil {
-		f.add("users-file", "%v", err)
+		return nil, err
 	}
-	return path
+	return users, users.LoadAtStart(r.UsersFile, string(text))
 }
 
 // secretFile checks the secret file, which need not exist yet, and returns path.
-func (f *validator) secretFile(path string) string {
+func (f *validator) secretFile(setting, path string) string {
 	if _, err := secret.Shared(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		f.add("secret-file", "%v", err)
+		f.add(setting, "%v", err)
 	}
 	return path
 }
 
 // ensureSecretFile creates the secret file if it is missing, and returns path.
-func (f *validator) ensureSecretFile(path string) string {
+func (f *validator) ensureSecretFile(setting, path string) string {
 	if _, err := secret.LoadOrCreate(path); err != nil {
-		f.add("secret-file", "%v", err)
+		f.add(setting, "%v", err)
 	}
 	return path
 }

@@ -9,14 +9,14 @@ import (
 // Server holds the settings of a server.
 type Server struct {
 	Router     string // comma-separated host:port list, see Addresses
-	SecretFile string // may not exist yet; empty = none
+	SecretFile string // may not exist yet, and is read before each dial; empty = none
 	Encrypt    bool   // use TLS to the router
 	Number     placement.Server
 	Zone       string // empty = a zone of its own
 	Ops        string // listen address
 	Data       string
-	Memory     int64 // bytes that the process may use
-	Log        Log
+	Memory     int64 // bytes that the process may use, half of them for keys; 0 = no limit
+	Logging    Log
 	Summary
 }
 
@@ -26,41 +26,39 @@ const serverAbout = "A DistributedStorage server: it connects to the router, and
 // ParseServer reads a server's settings from the command line and the environment. The error lists all
 // invalid settings. For Done and Healthcheck only Ops is meaningful.
 func ParseServer(args []string, version string, out io.Writer) (Server, Command, error) {
-	var flags struct {
-		commands
-		serverFlags
-	}
-	var f validator
-	command, summary, err := program{"server", serverAbout, version, &flags}.parse(args, out, &f)
-	if err != nil || command == Done {
-		return Server{}, command, err
-	}
-	if command == Healthcheck {
-		return Server{Ops: f.listen("ops", flags.Ops)}, command, f.result("server")
-	}
-	s := flags.serverFlags.read(&f)
-	s.Summary = summary
-	return s, command, f.result("server")
+	var s Server
+	command, err := program{"server", serverAbout, version, s.rows(), s.resolve, &s.Summary}.parse(args, out)
+	return s, command, err
 }
 
-func (s *serverFlags) read(f *validator) Server {
-	return Server{
-		Router:     f.dial("router", s.Router),
-		SecretFile: f.secretFile(s.SecretFile),
-		Encrypt:    s.TLSLinks,
-		Number:     s.number(f),
-		Zone:       f.zone(s.Zone, s.ZoneFile),
-		Ops:        f.listen("ops", s.Ops),
-		Data:       f.directory("data", s.Data),
-		Memory:     f.sizeOrAuto("memory-limit", s.MemoryLimit, 1, 32<<20, 1<<40),
-		Log:        s.logFlags.read(f),
-	}
+// rows returns the server's settings, bound to the fields of s, in the order of --help.
+func (s *Server) rows() []Setting {
+	return append([]Setting{
+		{flag: "router", placeholder: "HOST:PORT,...",
+			help: "Required. The address on which the router accepts servers (its --servers). Several addresses, or all addresses of a DNS name, are tried in parallel."},
+		{flag: "secret-file", value: checked(&s.SecretFile, (*validator).secretFile), placeholder: "FILE",
+			help: "File with the same secret as the router's --secret-file. The server waits until the file exists."},
+		{flag: "tls-links", value: boolean(&s.Encrypt),
+			help: "Encrypt the connection to the router with TLS. The shared secret authenticates both ends, so no certificate is needed."},
+		{flag: "number", value: number(&s.Number, 0, placement.MaxServers-1), placeholder: "N",
+			help: "Required. This server's number, starting at 0. It is recorded in the data directory."},
+		{flag: "zone", placeholder: "NAME",
+			help: "This server's failure domain, such as a rack or an availability zone. Replicas of a key are placed in different zones if there are enough of them."},
+		{flag: "zone-file", placeholder: "FILE",
+			help: "File with the value of --zone."},
+		{flag: "ops", value: checked(&s.Ops, (*validator).listen), initial: ":8400",
+			help: "Address of the HTTP port for /healthz, /readyz and /metrics. /debug/pprof is served on loopback only."},
+		{flag: "data", value: checked(&s.Data, (*validator).directory), initial: "/data",
+			help: "Data directory of this server."},
+		{flag: "memory-limit", flagAlias: "max-memory", value: budget(&s.Memory, 32<<20, 1<<40, 1, 1<<40), initial: auto,
+			help: "RAM that this server may use, 32MiB … 1TiB; auto = the memory limit of its container, or else the machine's memory. Keys may use half of it. Beyond that, the server accepts only writes that free memory, and the others stay pending on the router. For the data limit of the whole store, see the router's --maxmemory. Aliases: --max-memory, DS_MAX_MEMORY."},
+	}, s.Logging.rows()...)
 }
 
-func (s *serverFlags) number(f *validator) placement.Server {
-	if s.Number == "" {
+// resolve checks the required settings and reads the zone, once each row has been parsed.
+func (s *Server) resolve(f *validator) {
+	s.Router, s.Zone = f.dial("router", f.text["router"]), f.zone()
+	if f.text["number"] == "" {
 		f.add("number", "is missing: set this server's number, 0 … number of servers - 1")
-		return 0
 	}
-	return placement.Server(f.number("number", s.Number, 0, placement.MaxServers-1))
 }

@@ -8,11 +8,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/alecthomas/kong"
 )
 
-var write = flag.Bool("write", false, "regenerate docs/settings.md")
+var write = flag.Bool("write", false, "regenerate docs/settings.md and the variables in the Compose files")
 
 // generatedHead begins the generated part of the page. The text above it is edited in place.
 const generatedHead = `
@@ -31,27 +29,34 @@ var (
 		`^(durability|deadline|heartbeat|away-after|read)$`)
 )
 
-// TestPageOfSettings checks that docs/settings.md matches --help.
-func TestPageOfSettings(t *testing.T) {
-	const path = "../../../docs/settings.md"
-	got, err := os.ReadFile(path)
+// checkGenerated checks that generate leaves a file of the repository unchanged. With -write it updates the file.
+func checkGenerated(t *testing.T, name string, generate func(old string) string) {
+	t.Helper()
+	path := "../../../" + name
+	old, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	introduction, _, _ := strings.Cut(string(got), "\n## Common settings\n")
-	page := introduction + formatSettings()
-	if *write {
-		if err := os.WriteFile(path, []byte(page), 0o644); err != nil {
+	if text := generate(string(old)); *write {
+		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
-	} else if string(got) != page {
-		t.Errorf("%s is not what the flags say: run this test with -write", path)
+	} else if text != string(old) {
+		t.Errorf("%s does not match the settings: run go test ./internal/ops/config -write", name)
 	}
+}
+
+// TestPageOfSettings checks that docs/settings.md matches --help.
+func TestPageOfSettings(t *testing.T) {
+	checkGenerated(t, "docs/settings.md", func(old string) string {
+		introduction, _, _ := strings.Cut(old, "\n## Common settings\n")
+		return introduction + formatSettings()
+	})
 }
 
 // formatSettings returns the generated part of the page.
 func formatSettings() string {
-	router, server := flagLines(new(routerFlags)), flagLines(new(serverFlags))
+	router, server := flagLines(new(DefaultRouter()).rows()), flagLines(new(Server).rows())
 	server = slices.DeleteFunc(server, func(line string) bool { return slices.Contains(router, line) })
 	var common, deployment, tuning string
 	for _, line := range router {
@@ -71,17 +76,10 @@ func formatSettings() string {
 }
 
 // flagLines returns one Markdown line per flag.
-func flagLines(flags any) (lines []string) {
-	core := coreDefaults()
-	for _, f := range kong.Must(flags).Model.Flags {
-		defaultValue := f.Default + core[f.Name]
-		switch {
-		case f.Name == "help":
-			continue
-		case defaultValue != "":
-			defaultValue = " (" + defaultValue + ")"
-		}
-		lines = append(lines, fmt.Sprintf("- `--%s`%s: %s\n", f.Name, defaultValue, f.Help))
+func flagLines(rows []Setting) (lines []string) {
+	for _, s := range withFlags(rows) {
+		initial := pick(s.defaultText() == "", "", " ("+s.defaultText()+")")
+		lines = append(lines, fmt.Sprintf("- `--%s`%s: %s\n", s.flag, initial, s.helpText()))
 	}
 	return lines
 }

@@ -1,17 +1,12 @@
 package config
 
-import (
-	"cmp"
-	"strings"
+import "github.com/distributedstorage/ds/internal/sys/certs"
 
-	"github.com/distributedstorage/ds/internal/sys/certs"
-)
-
-// off is the address that disables a port.
+// off is the value that disables a port or a limit.
 const off = "off"
 
 // clients returns the plaintext client address, or "" if only TLS is allowed.
-func (r *routerFlags) clients(f *validator) string {
+func (r *Router) clients(f *validator) string {
 	if r.Clients != off {
 		return f.listen("clients", r.Clients)
 	}
@@ -21,37 +16,37 @@ func (r *routerFlags) clients(f *validator) string {
 	return ""
 }
 
-// tlsAddress returns --tls-port as an address. As in Redis, it may be only a port.
-func (r *routerFlags) tlsAddress() string { return portToAddress(r.TLSPort) }
-
-// portToAddress turns a port into a listen address, and leaves other text unchanged.
-func portToAddress(text string) string {
-	if text == "" || strings.Contains(text, ":") {
-		return text
-	}
-	return ":" + text
-}
-
-// tls returns the listen address and the certificate files of the TLS client port.
-func (r *routerFlags) tls(f *validator) (address string, files certs.Files) {
-	files = certs.Files{Cert: r.TLSCertFile, Key: r.TLSKeyFile}
-	auth := f.choice("tls-auth-clients", cmp.Or(r.TLSAuthClients, "yes"), "yes", "no", "optional")
-	if auth != "no" {
-		files.CA, files.Optional = r.TLSCACertFile, auth == "optional"
+// resolveTLS checks the certificate files of the TLS client port.
+func (r *Router) resolveTLS(f *validator) {
+	files, ca := &r.TLS, f.text["tls-ca-cert-file"]
+	if r.tlsAuthClients != "no" {
+		files.CA, files.Optional = ca, r.tlsAuthClients == "optional"
 	}
 	if r.TLSPort == "" {
-		if files.Cert+files.Key+r.TLSCACertFile != "" {
+		if files.Cert+files.Key+ca != "" {
 			f.add("tls-port", "is missing: the TLS certificate files are not used without it")
 		}
-		return "", files
+		return
 	}
-	if strings.EqualFold(strings.TrimSpace(r.TLSAuthClients), "yes") && files.CA == "" {
+	if r.tlsAuthClients == "yes" && ca == "" {
 		f.add("tls-auth-clients", "is yes, but no client certificate can be verified without a --tls-ca-cert-file: set one")
 	}
 	if files.Cert == "" || files.Key == "" {
 		f.add("tls-port", "requires --tls-cert-file and --tls-key-file: dsctl certs creates them")
-	} else if _, err := certs.NewReloader(files, func(error) {}); err != nil {
+	} else if _, err := certs.NewReloader(*files, func(error) {}); err != nil {
 		f.add("tls-cert-file", "%v", err)
 	}
-	return f.listen("tls-port", r.tlsAddress()), files
+}
+
+// clientAuth returns the effective --tls-auth-clients. The leader terminates TLS for proxied clients too.
+func (r *Router) clientAuth() string {
+	switch {
+	case r.TLSPort == "":
+		return "no --tls-port"
+	case r.TLS.CA == "":
+		return "no"
+	case r.TLS.Optional:
+		return "optional"
+	}
+	return "yes"
 }

@@ -9,7 +9,9 @@ import (
 
 // validator parses settings and collects their errors and warnings.
 type validator struct {
+	text     map[string]string // by flag: the given text, or else the default
 	all      *multierror.Error
+	invalid  []string // the flags that have an error
 	warnings []string // do not prevent startup
 }
 
@@ -20,17 +22,11 @@ func (f *validator) warn(setting, format string, args ...any) {
 
 // add records an error in a setting. The text should name the problem and the remedy.
 func (f *validator) add(setting, format string, args ...any) {
+	f.invalid = append(f.invalid, setting)
 	f.err(fmt.Errorf("--%s (%s): %s", setting, envName(setting), fmt.Sprintf(format, args...)))
 }
 
 func (f *validator) err(err error) { f.all = multierror.Append(f.all, err) }
-
-func (f *validator) count() int {
-	if f.all == nil {
-		return 0
-	}
-	return f.all.Len()
-}
 
 // result returns nil, or one error that lists all errors.
 func (f *validator) result(program string) error {

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"net"
 	"os"
@@ -9,24 +10,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 	"github.com/distributedstorage/ds/internal/sys/secret"
-	"github.com/distributedstorage/ds/internal/sys/size"
 )
 
 // Each method parses one type of value, and records an error if it is invalid.
-
-func (f *validator) number(setting, text string, low, high int) int {
-	n, err := strconv.Atoi(text)
-	if err != nil || n < low || n > high {
-		f.add(setting, "%q is not a whole number from %d to %d", text, low, high)
-		return low
-	}
-	return n
-}
 
 // servers parses a list of server numbers into a bit set.
 func (f *validator) servers(setting, text string) (set uint64) {
@@ -45,8 +35,8 @@ func (f *validator) servers(setting, text string) (set uint64) {
 }
 
 // zone returns the zone name, from --zone or --zone-file.
-func (f *validator) zone(name, file string) string {
-	setting := "zone"
+func (f *validator) zone() string {
+	setting, name, file := "zone", f.text["zone"], f.text["zone-file"]
 	if file != "" {
 		setting = "zone-file"
 		if name != "" {
@@ -63,49 +53,25 @@ func (f *validator) zone(name, file string) string {
 	return name
 }
 
-func (f *validator) duration(setting, text string, low, high time.Duration) time.Duration {
-	d, err := time.ParseDuration(text)
-	if err != nil || d < low || d > high {
-		f.add(setting, "%q is not a duration from %s to %s, such as 500ms", text, low, high)
-		return low
-	}
-	return d
-}
-
-func isOff(text string) bool { return strings.EqualFold(text, "off") }
-
-// millisOrOff parses a duration into milliseconds. It returns 0 for off.
-func (f *validator) millisOrOff(setting, text string, low, high time.Duration) int64 {
-	if isOff(text) {
-		return 0
-	}
-	return f.duration(setting, text, low, high).Milliseconds()
-}
-
-func (f *validator) size(setting, text string, low, high int64) int64 {
-	n, ok := size.Parse(text)
-	if !ok || n < low || n > high {
-		f.add(setting, "%q is not a size from %s to %s, such as 4MiB", text, size.Format(low), size.Format(high))
-		return low
-	}
-	return n
-}
-
-func (f *validator) choice(setting, text string, choices ...string) string {
-	i := slices.IndexFunc(choices, func(c string) bool { return strings.EqualFold(c, text) })
-	if i < 0 {
-		f.add(setting, "%q is unknown: use %s", text, strings.Join(choices, ", "))
-		return text
-	}
-	return choices[i]
-}
-
 // listen validates a listen address. Port 0 lets the kernel choose.
 func (f *validator) listen(setting, text string) string {
 	if _, err := splitAddress(text); err != nil {
 		f.add(setting, "%q is not an address such as :6379 or 127.0.0.1:6379: %v", text, err)
 	}
 	return text
+}
+
+// listenOrPort validates a listen address that, as in Redis, may be only a port.
+func (f *validator) listenOrPort(setting, text string) string {
+	return f.listen(setting, pick(strings.Contains(text, ":"), text, ":"+text))
+}
+
+// listenOrOff is like listenOrPort, but returns "" for off.
+func (f *validator) listenOrOff(setting, text string) string {
+	if text == off {
+		return ""
+	}
+	return f.listenOrPort(setting, text)
 }
 
 // dial validates a list of addresses to connect to.
@@ -150,7 +116,7 @@ func splitAddress(text string) (port int, err error) {
 // checkDistinct reports settings that have the same listen address.
 func (f *validator) checkDistinct(addresses map[string]string) {
 	seen := map[string]string{}
-	for _, setting := range sortedKeys(addresses) {
+	for _, setting := range slices.Sorted(maps.Keys(addresses)) {
 		port, err := splitAddress(addresses[setting])
 		if err != nil || port == 0 {
 			continue
@@ -161,15 +127,6 @@ func (f *validator) checkDistinct(addresses map[string]string) {
 		}
 		seen[key] = setting
 	}
-}
-
-func sortedKeys(m map[string]string) []string {
-	keys := make([]string, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return keys
 }
 
 // directory checks that a directory is writable, and creates it if it is missing.

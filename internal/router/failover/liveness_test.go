@@ -146,7 +146,7 @@ func TestProxiedClientHasItsOwnAddress(t *testing.T) {
 	for _, encrypt := range []bool{false, true} {
 		s := prepare(t)
 		for n := range s.cfg {
-			s.cfg[n].Encrypt = encrypt
+			s.cfg[n].Router.Encrypt = encrypt
 			s.start(n)
 		}
 		lead, follower, _ := s.awaitServing()

@@ -12,7 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/distributedstorage/ds/internal/frontend/respserver"
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/router/raftnode"
 )
 
@@ -30,7 +30,7 @@ var errStopping = errors.New("the router is stopping")
 // admitClient routes a new client, unless this router has run out of file descriptors for clients. A
 // proxied client needs two. The leader enforces maxclients for all clients together.
 func (r *Router) admitClient(conn *net.TCPConn, port raftnode.Port) {
-	if int(r.routing.Add(1)) <= max(1, respserver.MaxClientsByFileLimit()/2) {
+	if int(r.routing.Add(1)) <= max(1, config.MaxClientsByFileLimit()/2) {
 		r.tasks.Go(func() {
 			defer r.routing.Add(-1)
 			r.routeClient(conn, port)

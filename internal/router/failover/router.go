@@ -28,7 +28,6 @@ type Config struct {
 	Router    router.Config            // the configuration of the core, while this router is the leader
 	Addresses [raftcore.Members]string // the raft addresses of all routers
 	Number    int                      // this router's index in Addresses
-	Encrypt   bool                     // use TLS on connections to the other routers
 }
 
 // logBytes is how much of the raft log is retained for routers that reconnect. A router that lags more gets
@@ -154,11 +153,11 @@ func (r *Router) joinGroup(own net.Listener, sharedSecret []byte) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := r.journal.SavePeers(journal.Peers{Addresses: r.cfg.Addresses, Encrypt: r.cfg.Encrypt}); err != nil {
+	if err := r.journal.SavePeers(journal.Peers{Addresses: r.cfg.Addresses, Encrypt: c.Encrypt}); err != nil {
 		return errors.Join(err, r.journal.Close())
 	}
 	r.member, err = raftnode.New(raftnode.Config{
-		Number: r.cfg.Number, Addresses: r.cfg.Addresses, Listener: own, Secret: sharedSecret, Encrypt: r.cfg.Encrypt, Journal: r.journal, LogBytes: logBytes, Log: r.log, Core: r,
+		Number: r.cfg.Number, Addresses: r.cfg.Addresses, Listener: own, Secret: sharedSecret, Encrypt: c.Encrypt, Journal: r.journal, LogBytes: logBytes, Log: r.log, Core: r,
 	}, rand.Uint64())
 	if err != nil {
 		return errors.Join(err, r.journal.Close())

@@ -14,8 +14,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"go.uber.org/goleak"
 
-	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/router"
 	"github.com/distributedstorage/ds/internal/router/raftcore"
 	"github.com/distributedstorage/ds/internal/server"
@@ -49,7 +49,7 @@ func (s *store) run() {
 		s.start(n)
 	}
 	for n := range 3 {
-		r := server.New(server.Config{Routers: dial, SecretFile: s.cfg[0].Router.SecretFile, Number: placement.Server(n), Data: filepath.Join(s.dir, fmt.Sprint("server", n))})
+		r := server.New(server.Config{Server: config.Server{Router: strings.Join(dial, ","), SecretFile: s.cfg[0].Router.SecretFile, Number: placement.Server(n), Data: filepath.Join(s.dir, fmt.Sprint("server", n))}})
 		must(s.t, r.Start(s.t.Context()))
 		s.t.Cleanup(r.TurnOff)
 	}
@@ -57,16 +57,14 @@ func (s *store) run() {
 
 func prepare(t *testing.T) *store {
 	s := &store{t: t, dir: t.TempDir()}
-	core := step.DefaultConfig()
-	core.Geometry = placement.New(3, 1, 16)
 	secret := filepath.Join(s.dir, "secret")
 	var addresses [raftcore.Members]string
 	for n := range s.cfg {
 		addresses[n] = testbed.FreePort().String()
-		s.cfg[n] = Config{Number: n, Router: router.Config{
-			Servers: testbed.FreePort().String(), Clients: testbed.FreePort().String(), SecretFile: secret, Data: filepath.Join(s.dir, fmt.Sprint("router", n)),
-			Core: core, MaxKey: 1000, MaxClients: 100,
-		}}
+		c := config.DefaultRouter()
+		c.Servers, c.Clients = testbed.FreePort().String(), testbed.FreePort().String()
+		c.SecretFile, c.Data, c.MaxKey, c.MaxClients = secret, filepath.Join(s.dir, fmt.Sprint("router", n)), 1000, 100
+		s.cfg[n] = Config{Number: n, Router: router.Config{Router: c}}
 	}
 	for n := range s.cfg {
 		s.cfg[n].Addresses = addresses

@@ -6,13 +6,9 @@ import (
 	"encoding/hex"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
-	"github.com/distributedstorage/ds/internal/command/acl"
 	"github.com/distributedstorage/ds/internal/ops/health"
 	"github.com/distributedstorage/ds/internal/router"
 	"github.com/distributedstorage/ds/internal/router/raftcore"
@@ -21,7 +17,6 @@ import (
 
 // Values of the settings that are compared without being disclosed.
 const (
-	unset        = "none"
 	unreadable   = "an unreadable file"
 	digestPrefix = "hmac:"
 )
@@ -34,71 +29,20 @@ type ownSettings struct {
 
 // readSettings describes a configuration. It reads the users file, as the next leadership would.
 func readSettings(c *router.Config, secret []byte) *ownSettings {
-	number := func(n int64) string { return strconv.FormatInt(n, 10) }
-	s := &ownSettings{values: map[string]string{
-		"clients":              map[bool]string{true: "on", false: "off"}[c.Clients != ""],
-		"cluster":              strconv.FormatBool(c.Cluster),
-		"sentinel":             map[bool]string{true: "on", false: "off"}[c.Sentinel != ""],
-		"databases":            number(int64(c.Core.Geometry.Databases)),
-		"durability":           c.Core.Durability.String(),
-		"max-clients":          strconv.Itoa(c.MaxClients),
-		"max-key":              strconv.Itoa(c.MaxKey),
-		"max-value":            number(c.Core.MaxValue),
-		"maxmemory":            number(c.Limit.Bytes),
-		"maxmemory-policy":     c.Limit.Policy.String(),
-		"script-time":          formatMillis(c.Core.ScriptMillis),
-		"busy-reply-threshold": formatMillis(c.BusyMillis),
-		"protected-mode":       strconv.FormatBool(c.ProtectedMode),
-		"tls-auth-clients":     clientAuth(c),
-		"requirepass":          unset,
-		"users-file":           unset,
-	}}
-	if c.Script.Bytes != 0 { // see reportedValue
-		s.values["script-bytes"] = number(c.Script.Bytes)
+	digest := func(name, value string) string { return keyedDigest(secret, name, value) }
+	s := &ownSettings{values: c.Compared(digest)}
+	// See reportedValue.
+	maps.DeleteFunc(s.values, func(name, value string) bool { return oldScriptDefaults[name] != "" && value == "off" })
+	users, err := c.LoadUsers("")
+	if err != nil {
+		s.values["users-file"] = unreadable // the router could not start a core, so it admits no client
+		return s
 	}
-	if c.Script.Steps != 0 {
-		s.values["script-operations"] = number(c.Script.Steps)
-	}
-	if c.Sentinel != "" {
-		s.values["sentinel-name"] = c.SentinelName
-	}
-	if c.Announce != nil {
-		s.values["announce"] = fmt.Sprint(c.Announce)
-	}
-	if c.Password != "" {
-		s.values["requirepass"] = keyedDigest(secret, "requirepass", c.Password)
-	}
-	users := acl.New("")
-	if c.UsersFile != "" {
-		text, err := os.ReadFile(c.UsersFile)
-		if err != nil || users.LoadAtStart(c.UsersFile, string(text)) != nil {
-			s.values["users-file"] = unreadable // the router could not start a core, so it admits no client
-			return s
-		}
-		s.values["users-file"] = keyedDigest(secret, "users-file", users.Snapshot())
+	if c.UsersFile != "" { // the contents must agree, and the paths need not
+		s.values["users-file"] = digest("users-file", users.Snapshot())
 	}
 	s.open = c.Password == "" && users.NoAuthRequired()
 	return s
-}
-
-func formatMillis(n int64) string {
-	if n == 0 {
-		return "off"
-	}
-	return (time.Duration(n) * time.Millisecond).String()
-}
-
-// clientAuth returns the effective --tls-auth-clients. The leader terminates TLS for proxied clients too.
-func clientAuth(c *router.Config) string {
-	switch {
-	case c.TLSPort == "":
-		return "no --tls-port"
-	case c.TLS.CA == "":
-		return "no"
-	case c.TLS.Optional:
-		return "optional"
-	}
-	return "yes"
 }
 
 // keyedDigest lets routers compare a confidential value. Without the cluster's secret, the digest is of no

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/ops/health"
 	"github.com/distributedstorage/ds/internal/router"
 	"github.com/distributedstorage/ds/internal/router/raftcore"
@@ -21,8 +22,8 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-func stateOf(c router.Config, secret string) *raftnode.State {
-	own := readSettings(&c, []byte(secret))
+func stateOf(c config.Router, secret string) *raftnode.State {
+	own := readSettings(&router.Config{Router: c}, []byte(secret))
 	return &raftnode.State{Open: own.open, Settings: own.values}
 }
 
@@ -30,10 +31,10 @@ func TestCompareSettings(t *testing.T) {
 	withUsers := func(text string) *raftnode.State {
 		path := filepath.Join(t.TempDir(), "users")
 		must(t, os.WriteFile(path, []byte(text), 0o600))
-		return stateOf(router.Config{UsersFile: path}, "secret")
+		return stateOf(config.Router{UsersFile: path}, "secret")
 	}
-	password := func(p string) *raftnode.State { return stateOf(router.Config{Password: p}, "secret") }
-	operations := func(n int64) *raftnode.State { return stateOf(router.Config{Script: script.Limits{Steps: n}}, "") }
+	password := func(p string) *raftnode.State { return stateOf(config.Router{Password: p}, "secret") }
+	operations := func(n int64) *raftnode.State { return stateOf(config.Router{Script: script.Limits{Steps: n}}, "") }
 	release030 := func(operations string) *raftnode.State {
 		return &raftnode.State{Open: true, Settings: map[string]string{"script-bytes": "33554432", "script-operations": operations}}
 	}
@@ -48,7 +49,7 @@ func TestCompareSettings(t *testing.T) {
 		{[...]*raftnode.State{withUsers("user a\nuser b\n"), withUsers("user  b\r\nuser a"), nil}, ""},
 		{[...]*raftnode.State{withUsers("user a\n"), withUsers("user b\n"), nil}, "differ in --users-file"},
 		{[...]*raftnode.State{withUsers("user default off\n"), withUsers("user a on >b\n"), nil}, "Router 1 has no password"},
-		{[...]*raftnode.State{password("a"), stateOf(router.Config{UsersFile: t.TempDir()}, ""), nil}, "router 1 has an unreadable file"},
+		{[...]*raftnode.State{password("a"), stateOf(config.Router{UsersFile: t.TempDir()}, ""), nil}, "router 1 has an unreadable file"},
 		{[...]*raftnode.State{operations(0), release030("500000"), nil}, ""},
 		{[...]*raftnode.State{operations(2000), release030("2000"), nil}, ""},
 		{[...]*raftnode.State{operations(0), release030("2000"), nil}, "router 0 has off, router 1 has 2000"},
@@ -62,9 +63,24 @@ func TestCompareSettings(t *testing.T) {
 	}
 }
 
+// Routers of earlier releases compare these texts with their own during a rolling upgrade.
+func TestReportedSettingsKeepTheirFormat(t *testing.T) {
+	c := config.DefaultRouter()
+	c.Sentinel, c.Announce, c.Script.Bytes = ":26379", []config.Announced{{Host: "a", Port: 1}}, 1<<20
+	got := stateOf(c, "").Settings
+	for pair := range strings.SplitSeq("announce=[a:1],busy-reply-threshold=5s,clients=on,cluster=false,databases=16,"+
+		"durability=always,max-clients=10000,max-key=65536,max-value=4194304,maxmemory=0,maxmemory-policy=noeviction,"+
+		"protected-mode=false,requirepass=none,script-bytes=1048576,script-operations=,script-time=1m0s,sentinel=on,"+
+		"sentinel-name=mymaster,tls-auth-clients=no --tls-port,users-file=none", ",") {
+		if name, want, _ := strings.Cut(pair, "="); got[name] != want {
+			t.Errorf("%s is reported as %q, want %q", name, got[name], want)
+		}
+	}
+}
+
 func TestPasswordIsNotDisclosed(t *testing.T) {
 	sent := func(password, secret string) string {
-		text, err := json.Marshal(stateOf(router.Config{Password: password}, secret))
+		text, err := json.Marshal(stateOf(config.Router{Password: password}, secret))
 		must(t, err)
 		return string(text)
 	}

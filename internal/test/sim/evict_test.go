@@ -28,8 +28,8 @@ func (s *harness) storedBytes() int64 { return int64(s.Router.effects.Stored.Byt
 func TestEviction(t *testing.T) {
 	const limit = 100_000
 	value := make([]byte, 990)
-	for _, name := range wire.PolicyNames() {
-		policy, _ := wire.ParsePolicy(name)
+	for _, policy := range wire.Policies() {
+		name := policy.String()
 		if policy == wire.NoEviction {
 			continue
 		}
@@ -72,10 +72,10 @@ func TestEviction(t *testing.T) {
 func TestExpiredKeysFreeMemory(t *testing.T) {
 	const limit = 100_000
 	value := make([]byte, 990)
-	for _, name := range wire.PolicyNames() {
+	for _, policy := range wire.Policies() {
+		name := policy.String()
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			policy, _ := wire.ParsePolicy(name)
 			s := newHarness(t, nil)
 			s.Limit = step.Limit{Bytes: limit, Policy: policy, Samples: 5}
 			for i := range 99 {

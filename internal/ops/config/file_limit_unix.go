@@ -1,6 +1,6 @@
 //go:build unix
 
-package respserver
+package config
 
 import (
 	"math"

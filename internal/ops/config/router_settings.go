@@ -1,0 +1,241 @@
+package config
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/acl"
+	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/sys/certs"
+	"github.com/distributedstorage/ds/internal/sys/size"
+)
+
+// Router holds the settings of the router. Start from DefaultRouter or ParseRouter. The rows below describe the
+// fields.
+type Router struct {
+	Servers, Clients, Ops string   // listen addresses; port 0 = any free port
+	Routers               []string // peer addresses of the raft group; nil for a single router
+	Member                int      // index of this router in Routers
+	Encrypt               bool     // use TLS to the other routers
+	Alone                 bool     // if the volume belongs to a raft group, leave the group
+	Zone                  string   // shown in reports; empty = none
+	Data                  string
+	SecretFile            string // empty = none, and any peer can connect as a server
+	Password              string // of the default user; empty = none
+	UsersFile             string // empty = none
+	ProtectedMode         bool
+	TLSPort               string // listen address; empty = none
+	TLS                   certs.Files
+	MaxKey                int // bytes
+	MaxClients            int
+	RequestBytes          int64 // budget for requests that await their reply
+	ReplyBytes            int64 // budget for replies that are expected, or that clients have not read yet
+	Script                script.Limits
+	BusyMillis            int64 // see step.Effects
+	Limit                 step.Limit
+	Core                  step.Config // without identity and epoch, which come from the journal
+	Logging               Log
+	Discovery
+	Summary
+
+	IdleSeconds    int64 // after which a client is disconnected; 0 = never
+	SlowLogMicros  int64 // threshold of the slow log; negative = disabled
+	SlowLogLen     int
+	LatencyMillis  int64 // threshold of the LATENCY monitor; 0 = disabled
+	BackupTime     int64 // of the latest backup, in Unix seconds; 0 = unknown
+	TrackedKeys    int   // for client-side caching; any more cause invalidations
+	KeyspaceEvents command.EventFilter
+
+	// These take effect through Setting.Apply or resolve.
+	allChannels           bool
+	aclLogLen             int
+	largeBudget           int64
+	sweep, tlsAuthClients string
+}
+
+// rows returns the router's settings, bound to the fields of r, in the order of --help.
+func (r *Router) rows() []Setting {
+	return slices.Concat(r.storeRows(), r.accessRows(), r.limitRows(), r.replicationRows(), r.Logging.rows(), r.configRows())
+}
+
+func (r *Router) storeRows() []Setting {
+	c, g := &r.Core, &r.Core.Geometry
+	return []Setting{
+		{flag: "servers", value: anyText(&r.Servers), placeholder: ":7400",
+			help: "Address on which the router accepts connections from servers. The default is :7400 with --secret-file. Without a secret it is 127.0.0.1:7400, and only loopback addresses are allowed, because anyone who reaches this port can join as a server and receive data."},
+		{flag: "secret-file", value: checked(&r.SecretFile, (*validator).ensureSecretFile), placeholder: "FILE",
+			help: "File with the shared secret that authenticates routers and servers to each other. The router creates it if it is missing. An optional second line 'requirepass PASSWORD' sets the default for --requirepass."},
+		{flag: "routers", placeholder: "HOST:PORT,...",
+			help: "For high availability: the addresses at which the three routers reach each other. Give every router the same list and the same --secret-file."},
+		{flag: "member", value: number(&r.Member, 0, placement.RouterGroupSize-1), placeholder: "N",
+			help: "Position of this router in --routers, {range}."},
+		{flag: "zone", placeholder: "NAME",
+			help: "This router's failure domain, such as a rack or an availability zone. It is only shown, on the status page and in dsctl status."},
+		{flag: "zone-file", placeholder: "FILE",
+			help: "File with the value of --zone."},
+		{flag: "tls-links", value: boolean(&r.Encrypt),
+			help: "Encrypt connections to other routers with TLS. The shared secret authenticates both ends, so no certificate is needed."},
+		{flag: "alone", value: boolean(&r.Alone),
+			help: "Convert a group of three routers back to a single router. Stop the other two first, and use the data directory of the last leader."},
+		{flag: "clients", value: anyText(&r.Clients), initial: ":6379",
+			agree: true, compared: func() string { return pick(r.Clients != "", "on", off) },
+			help: "Address on which the router accepts Redis clients without TLS; off closes this port."},
+		{flag: "ops", value: checked(&r.Ops, (*validator).listen), initial: ":8400",
+			help: "Address of the HTTP port for the status page, /healthz, /readyz, /serving and /metrics. /debug/pprof is served on loopback only."},
+		{flag: "number-of-servers", value: number(&g.Servers, 1, placement.MaxServers),
+			help: "Number of servers in a new store, {range}. Use dsctl resize to change it later."},
+		{flag: "duplication", value: number(&g.Duplication, 0, placement.MaxCopies-1),
+			help: "Additional replicas of each key in a new store, {range}: the replication factor minus one. Use dsctl resize --duplication to change it later."},
+		{flag: "databases", value: number(&g.Databases, 1, placement.MaxDatabases), agree: true,
+			Config: "databases", configValue: constant(pick(r.Cluster, "1", fmt.Sprint(g.Databases))), Fixed: "it is stored in every data directory",
+			help: "Number of databases for SELECT, {range}. It is fixed when the store is created."},
+		{flag: "data", value: anyText(&r.Data), initial: "/data",
+			help: "Data directory for the router's journal. If it is lost, writes that no server has received yet are lost."},
+		{flag: "durability", value: choice(&c.Durability, wire.DurabilityAlways, wire.DurabilityInterval, wire.DurabilityNone), initial: "always", agree: true,
+			Config: "appendfsync", configValue: constant([...]string{"always", "everysec", "no"}[c.Durability]), Fixed: "--durability sets it",
+			help: "When a write is acknowledged. always: once it is fsynced on every replica, or in the router's journal for replicas that missed it. interval: once the replicas have received it; they fsync within --sync-interval. none: as interval, but the operating system decides when to flush. The mode may be changed at a restart."},
+		{flag: "sync-interval", value: millis(&c.SyncMillis, 10*time.Millisecond, time.Hour),
+			help: "Maximum time between a server's fsyncs with --durability=interval, {range}."},
+	}
+}
+
+func (r *Router) accessRows() []Setting {
+	return []Setting{
+		{flag: "tls-port", value: checked(&r.TLSPort, (*validator).listenOrPort), placeholder: ":6390",
+			help: "Address or port on which the router accepts Redis clients over TLS. The plaintext port stays open unless you set --clients=off."},
+		{flag: "tls-cert-file", value: anyText(&r.TLS.Cert), placeholder: "FILE",
+			help: "PEM file with the certificate for --tls-port, followed by any intermediate certificates. Changed files are reloaded without a restart."},
+		{flag: "tls-key-file", value: anyText(&r.TLS.Key), placeholder: "FILE",
+			help: "PEM file with the private key for --tls-cert-file."},
+		{flag: "tls-ca-cert-file", placeholder: "FILE",
+			help: "PEM file with the certificate authority (CA) that verifies client certificates."},
+		{flag: "tls-auth-clients", value: choice(&r.tlsAuthClients, "yes", "no", "optional"), placeholder: "yes", agree: true, compared: r.clientAuth,
+			help: "Whether TLS clients must present a certificate signed by that CA: yes, no or optional. The default is yes with --tls-ca-cert-file, and otherwise no."},
+		{flag: "requirepass", value: anyText(&r.Password), placeholder: "PASSWORD", secret: true, agree: true,
+			Config: "requirepass", Apply: func(us *acl.Users) { us.SetDefaultPassword(r.Password) },
+			help: "Password of the default user. If it is empty, the default user needs no password."},
+		{flag: "requirepass-file", placeholder: "FILE",
+			help: "File with the password of the default user. Prefer it to --requirepass, since the environment is visible in places such as docker inspect."},
+		{flag: "sentinel", value: checked(&r.Sentinel, (*validator).listenOrOff), placeholder: ":26379",
+			agree: true, compared: func() string { return pick(r.Sentinel != "", "on", off) },
+			help: "Address or port on which the router tells clients the leader's address, as Redis Sentinel does. The port needs no password, and also accepts TLS if --tls-port is set. It is off by default."},
+		{flag: "sentinel-name", value: anyText(&r.SentinelName), initial: defaultSentinelName,
+			agree: true, compared: func() string { return pick(r.Sentinel != "", r.SentinelName, "") },
+			help: "Master name that Sentinel clients ask for."},
+		{flag: "announce", placeholder: "HOST[:PORT],...",
+			agree: true, compared: func() string { return pick(r.Announce != nil, fmt.Sprint(r.Announce), "") },
+			help: "The addresses at which clients reach the routers, in the order of --routers, for --sentinel and --cluster. PORT stands for the port of --clients, or of --tls-port with --clients=off; the other ports keep their distance from it, so 6380 gives 26380. The default is the hosts of --routers. A single router announces the address that the client has connected to."},
+		{flag: "cluster", value: boolean(&r.Cluster), agree: true, Config: "cluster-enabled", Fixed: "it is set by --cluster",
+			help: "Serve as a Redis Cluster with one shard, for clients that are configured for Cluster. Its rules then apply to all clients: the keys of a command must be in one hash slot, and only database 0 exists. The router exits if another database has keys."},
+		{flag: "users-file", value: anyText(&r.UsersFile), placeholder: "FILE", agree: true, Config: "aclfile", Fixed: "--users-file sets it",
+			help: "File with ACL users, in the format of Redis' aclfile. It must exist, but may be empty. ACL SAVE needs write access to its directory."},
+		{flag: "protected-mode", value: boolean(&r.ProtectedMode), agree: true, Config: "protected-mode",
+			help: "Reject clients from other hosts while the default user has no password, as Redis does."},
+	}
+}
+
+func (r *Router) limitRows() []Setting {
+	c := &r.Core
+	return []Setting{
+		{flag: "max-key", value: byteSize(&r.MaxKey, 1, 1<<20), initial: "64KiB", agree: true,
+			help: "Maximum key length, {range}. A command with a longer key gets an error, and the connection stays open."},
+		{flag: "max-value", value: budget(&c.MaxValue, 1, 64<<20, 32, maxAutoValue), initial: auto, agree: true,
+			Config: "proto-max-bulk-len", Fixed: "--max-value sets it",
+			help: "Maximum value size, {range}; auto = 1/32 of the process's memory limit, at most 32MiB. A command with a larger value gets an error, and the connection stays open. 64MiB is too much for a router with 1GiB of memory."},
+		{flag: "max-clients", value: number(&r.MaxClients, 1, 1_000_000), initial: "10000", agree: true,
+			Config: "maxclients", configValue: r.clientLimit(),
+			help: "Maximum number of client connections, {range}. Further connections get an error and are closed. The open file limit may lower it; CONFIG GET maxclients shows the effective value."},
+		{flag: "maxmemory", value: byteSize(&r.Limit.Bytes, 0, 1<<50), initial: "0", agree: true,
+			Config: "maxmemory", configValue: byteSize(&r.Limit.Bytes, 0, math.MaxInt64),
+			help: "Limit on the total size of keys and values in the store, not counting replicas, up to 1PiB; 0 = no limit. --maxmemory-policy sets what happens at the limit. For the RAM of a server, see the server's --memory-limit."},
+		{flag: "maxmemory-policy", value: choice(&r.Limit.Policy, wire.Policies()...), initial: "noeviction", agree: true, Config: "maxmemory-policy",
+			help: "Eviction policy at --maxmemory: allkeys-lru, allkeys-lfu, allkeys-random, volatile-lru, volatile-lfu, volatile-random, volatile-ttl, or noeviction, which rejects writes instead."},
+		{flag: "script-time", value: orOff(millis, &c.ScriptMillis, 10*time.Millisecond, 24*time.Hour), agree: true,
+			help: "Time for which a script or function may compute, {range}, or off. A script that exceeds it fails with an error and has no effect. Only clients of its keys wait for a running script."},
+		{flag: "script-operations", value: orOff(number[int64], &r.Script.Steps, 1000, 100_000_000), initial: off, agree: true,
+			help: "Maximum number of operations of one script, {range}, or off. A script that exceeds it fails with an error and has no effect."},
+		{flag: "script-bytes", value: orOff(byteSize[int64], &r.Script.Bytes, 1<<20, MaxTransactionBudget), initial: off, agree: true,
+			help: "Maximum memory of one script, {range}, or off, which leaves only --transaction-budget. A script that exceeds it fails with an error and has no effect."},
+		{flag: "busy-reply-threshold", value: orOff(millis, &r.BusyMillis, time.Millisecond, 24*time.Hour), initial: "5s", agree: true,
+			Config: "busy-reply-threshold", ConfigAlias: "lua-time-limit", configValue: number(&r.BusyMillis, 0, math.MaxInt64),
+			help: "Time after which commands that wait for a running script get the error BUSY, {range}, or off. CONFIG SET busy-reply-threshold changes it while the router runs."},
+		{flag: "transaction-budget", value: budget(&c.TxnBytes, 1<<20, MaxTransactionBudget, 2, maxAutoTransactionBudget), initial: auto,
+			help: "Memory for all running scripts, transactions and multi-key commands together, {range}; auto = 1/2 of the process's memory limit (3/8 below 512MiB), at most 1GiB, or --script-bytes if that is more. One that does not fit fails with an error and has no effect."},
+		{flag: "large-budget", value: budget(&r.largeBudget, 1<<20, 64<<30, 4, 64<<30), initial: auto,
+			help: "Memory for in-flight values above 32KiB, {range} and at least --max-value; auto = 1/4 of the process's memory limit. Half is for requests: when it is used up, the router stops reading from the clients that send large values. The other half is for replies and repairs, which wait until memory is free."},
+		{flag: "page-cache", value: budget(&c.Trees.CacheBytes, 1<<20, 64<<30, 8, maxAutoPageCache), initial: auto,
+			help: "Memory for recently used pages of large hashes, lists, sets and sorted sets, {range}; auto = 1/8 of the process's memory limit, at most 1GiB. A command that needs a page which is not cached reads it from a server."},
+		{flag: "answer-budget", value: budget(&r.ReplyBytes, 1<<20, 64<<30, 16, maxAutoReplyBudget), initial: auto,
+			help: "Memory for replies that clients have not read yet, {range}; auto = 1/16 of the process's memory limit, at most 64MiB. As it fills, each client may pipeline fewer commands. Large values may exceed it by half of --large-budget; beyond that, the client that holds the most memory is disconnected."},
+	}
+}
+
+func (r *Router) replicationRows() []Setting {
+	c := &r.Core
+	return []Setting{
+		{flag: "deadline", value: millis(&c.DeadlineMillis, 10*time.Millisecond, time.Minute),
+			help: "Timeout for a replica's response, {range}. After it, a write is queued for later replication to that replica, and a read continues without it."},
+		{flag: "heartbeat", value: millis(&c.HeartbeatMillis, 10*time.Millisecond, time.Minute),
+			help: "Interval between heartbeats to a server, {range}."},
+		{flag: "away-after", value: millis(&c.AwayMillis, 10*time.Millisecond, 10*time.Minute),
+			help: "Time without a response after which a server is considered down; at least twice --heartbeat, at most 10m."},
+		{flag: "read", value: either(&c.ReadOne, "all", "one"), initial: "all",
+			help: "Which replicas a read queries. all: every replica, repairing those that differ (read repair). one: a single replica that has every acknowledged write, which is equally consistent and faster, and leaves finding differences to --sweep."},
+		{flag: "slow-after", value: number(&c.SlowMisses, 1, 1000),
+			help: "Number of missed deadlines after which a server is considered slow, {range}. Commands don't wait for a slow server while other replicas suffice. Misses less than 40 % of --deadline apart count as one."},
+		{flag: "slow-clean", value: millis(&c.SlowCleanMillis, 100*time.Millisecond, 10*time.Minute),
+			help: "Time without a missed deadline after which a slow server is considered normal again, {range}; never less than three times --deadline. It doubles each time the server soon becomes slow again, up to 16 times this value."},
+		{flag: "sweep", value: choice(&r.sweep, "repair", "compare", off), initial: "repair",
+			help: "What anti-entropy does with replicas that differ: repair, compare (report only) or off. With off, the space of deleted and expired keys is reclaimed only if --maxmemory is set."},
+		{flag: "sweep-interval", value: millis(&c.SweepMillis, 100*time.Millisecond, 24*time.Hour),
+			help: "Interval between anti-entropy comparisons of all partitions, {range}."},
+		{flag: "scrub-interval", value: orOff(millis, &c.ScrubMillis, time.Second, 365*24*time.Hour),
+			help: "Time from the end of one scrub pass to the start of the next, {range}, or off. A scrub verifies all values on disk."},
+		{flag: "scrub-rate", value: byteSize(&c.ScrubRate, 64<<10, 64<<30), initial: size.Format(c.ScrubRate),
+			help: "Bytes per second that a scheduled scrub reads across all servers, {range}. Each value counts as at least 4KiB."},
+		{flag: "adopt", value: boolean(&c.Adopt),
+			help: "Recover from the servers after the router's data directory was lost or restored from an older copy. Writes that were only in the lost journal are lost. Clients are not served until every server has connected or is listed in --give-up."},
+		{flag: "give-up", value: checked(&c.GiveUp, (*validator).servers), placeholder: "N,N",
+			help: "Numbers of the servers that --adopt should not wait for."},
+		{flag: "journal-budget", value: byteSize(&c.JournalBudget, 1<<20, 64<<30), initial: size.Format(c.JournalBudget),
+			help: "Disk space for keys and values in the journal, {range}. Above it, the journal drops values that a server already has. Until they are replicated, those writes exist only on that server's disk."},
+		{flag: "table-budget", value: budget(&c.TableBudget, 1<<20, 64<<30, 4, 64<<30), initial: auto,
+			help: "Memory for the request table, which holds a hint (55 bytes plus the key) for each write pending replication, {range}; auto = 1/4 of the process's memory limit. Above it, the partitions with the most hints are flagged for a full resync instead, provided that a connected, unflagged replica has their writes. At 12.5 % above it, a write fails with BUSY if all its replicas are down, slow or flagged."},
+		{flag: "buffer-cap", value: byteSize(&c.BufferCap, 1<<20, 64<<30), initial: size.Format(c.BufferCap),
+			help: "Disk space for buffered writes that no server has yet, {range} and at least --max-value. The buffer never uses more than a third of the free disk space. When it is full, a write fails with BUSY if no server, or only a slow one, can accept it."},
+	}
+}
+
+// configRows returns the settings that have no flag.
+func (r *Router) configRows() []Setting {
+	const always = "the store always writes to its disks, and has no snapshots"
+	const maxLogLen = 100_000 // an entry of the slow log or the ACL log takes less than 1 KB
+	rows := []Setting{
+		{Config: "acl-pubsub-default", value: either(&r.allChannels, "resetchannels", "allchannels"),
+			Apply: func(us *acl.Users) { us.AllChannels = r.allChannels }},
+		{Config: "acllog-max-len", value: number(&r.aclLogLen, 0, maxLogLen), initial: "128",
+			Apply: func(us *acl.Users) { us.Log.SetMaxLen(r.aclLogLen) }},
+		{Config: "appendonly", value: constant("yes"), Fixed: always},
+		{Config: "backup-time", value: number(&r.BackupTime, 0, math.MaxInt64)}, // dsctl backup sets it
+		{Config: "daemonize", value: constant("no"), Fixed: "it is immutable"},
+		{Config: "dbfilename", value: constant(""), Fixed: always},
+		{Config: "latency-monitor-threshold", value: number(&r.LatencyMillis, 0, math.MaxInt64)},
+		{Config: "maxmemory-samples", value: number(&r.Limit.Samples, 1, 64), initial: "5"},
+		{Config: "notify-keyspace-events", value: keyspaceEvents(&r.KeyspaceEvents)},
+		{Config: "save", value: constant(""), Fixed: always},
+		{Config: "slowlog-log-slower-than", value: number(&r.SlowLogMicros, -1, math.MaxInt64), initial: "10000"},
+		{Config: "slowlog-max-len", value: number(&r.SlowLogLen, 0, maxLogLen), initial: "128"},
+		{Config: "timeout", value: number(&r.IdleSeconds, 0, math.MaxInt32)},
+		{Config: "tracking-table-max-keys", value: number(&r.TrackedKeys, 0, math.MaxInt), initial: "1000000"},
+	}
+	for _, l := range command.EncodingLimits {
+		rows = append(rows, Setting{Config: l.Name, value: constant(l.Value), Fixed: "the store has its own encodings"})
+	}
+	return rows
+}

@@ -107,7 +107,7 @@ func (s *Server) receive() bool { return s.ReceiveSome(math.MaxInt) }
 // ReceiveSome lets the server handle up to limit frames that have arrived. It reports whether anything
 // happened.
 func (s *Server) ReceiveSome(limit int) bool {
-	if s.link == 0 || s.HoldIn || s.Paused {
+	if s.link == 0 || s.HoldIn || s.Paused || s.in.empty() && !s.orphan {
 		return false
 	}
 	s.in.deliverDue(s.w.now.Mono / 1e6)
@@ -244,7 +244,7 @@ func (s *Server) deliver() bool { return s.DeliverSome(math.MaxInt) }
 // happened.
 func (s *Server) DeliverSome(limit int) bool {
 	r := s.w.Router
-	if s.link == 0 || s.HoldOut || s.orphan || r.core == nil || s.router != r {
+	if s.link == 0 || s.HoldOut || s.orphan || r.core == nil || s.router != r || s.out.empty() {
 		return false
 	}
 	s.out.deliverDue(s.w.now.Mono / 1e6)

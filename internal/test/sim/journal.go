@@ -14,7 +14,7 @@ import (
 // queueJournalStep queues the journal operations and reads of the core's latest step.
 func (r *Router) queueJournalStep() {
 	e := &r.effects
-	step := journaldisk.Step{}
+	step := journaldisk.Step{Ops: make([]journaldisk.Op, 0, len(e.Journal))}
 	for _, op := range e.Journal {
 		step.Ops = append(step.Ops, journaldisk.Op{
 			Delete: op.Delete, Large: op.Shared != nil, Key: r.bytes(op.Key), End: r.bytes(op.End),

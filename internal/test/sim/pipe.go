@@ -46,8 +46,8 @@ type packet struct {
 	bytes []byte
 }
 
-// close empties the pipe for the next connection. The faults stay.
-func (p *pipe) close() { *p = pipe{faults: p.faults} }
+// close empties the pipe for the next connection. The faults and the buffer stay.
+func (p *pipe) close() { *p = pipe{faults: p.faults, readBuf: p.readBuf} }
 
 // isHealthy reports whether no frame is delayed or lost, and no fault is active.
 func (p *pipe) isHealthy(now int64) bool {
@@ -190,12 +190,12 @@ func (p *pipe) deliverDue(now int64) {
 }
 
 func (p *pipe) arrive(b []byte) {
-	if len(p.arrived) > 0 {
-		p.arrived = append(p.arrived, b...)
-		return
+	if len(p.arrived) == 0 {
+		p.arrived = p.readBuf
 	}
-	p.arrived = append(p.readBuf[:0], b...)
-	p.readBuf = p.arrived[:0]
+	if p.arrived = append(p.arrived, b...); cap(p.arrived) > cap(p.readBuf) {
+		p.readBuf = p.arrived[:0]
+	}
 }
 
 // readFrames splits up to limit frames off the bytes that have arrived, with the real framing code. After

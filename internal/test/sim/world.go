@@ -107,8 +107,9 @@ func (w *World) UseJournal(d *journaldisk.Durables) {
 }
 
 // Holders returns the servers that have a replica of the partition, in the router's latest layout.
-func (w *World) Holders(p kv.Partition) (list []placement.Server) {
+func (w *World) Holders(p kv.Partition) []placement.Server {
 	place := &w.layout.Places[p]
+	list := make([]placement.Server, 0, len(place.Servers)) // on the caller's stack
 	for i, n := range place.Servers {
 		if place.Used>>i&1 == 1 {
 			list = append(list, placement.Server(n))

@@ -24,6 +24,9 @@ func (r *Router) SteppedAt() int64 { return r.stepped }
 // not yet answered.
 func (r *Router) Pending() int {
 	n := len(r.answers)
+	if !r.failed {
+		n += len(r.inDoubt)
+	}
 	for i := range r.steps {
 		n += len(r.steps[i].Ops) + len(r.steps[i].Reads)
 	}

@@ -47,7 +47,7 @@ func (r *Router) Sync() bool {
 		r.Step(q...)
 		return true
 	}
-	if r.HoldSync || r.failed {
+	if r.HoldSync || r.failed || r.inDoubt != nil {
 		return false
 	}
 	if len(r.steps) > 0 && r.commit(len(r.steps)) {
@@ -65,7 +65,7 @@ func (r *Router) Sync() bool {
 // CommitSteps makes the first n pending steps with operations durable, and notifies the core. It does
 // nothing if there are fewer.
 func (r *Router) CommitSteps(n int) {
-	if n, enough := r.pendingPrefix(n); enough && !r.failed {
+	if n, enough := r.pendingPrefix(n); enough && !r.failed && r.inDoubt == nil {
 		r.commit(n)
 	}
 }
@@ -85,15 +85,19 @@ func (r *Router) pendingPrefix(n int) (steps int, enough bool) {
 }
 
 // commit makes the first n pending steps durable. If they had operations, it notifies the core and returns
-// true.
+// true. A member of a raft group only proposes such steps.
 func (r *Router) commit(n int) bool {
 	steps := r.steps[:n]
 	r.steps = append([]journaldisk.Step(nil), r.steps[n:]...)
-	r.answers = append(r.answers, r.volume.Commit(steps)...)
 	seq := uint64(0)
 	for i := range steps {
 		seq = max(seq, steps[i].Seq)
 	}
+	if seq > 0 && r.member != nil {
+		r.member.propose(steps)
+		return true
+	}
+	r.answers = append(r.answers, r.volume.Commit(steps)...)
 	if seq > 0 {
 		r.Step(step.Input{Kind: step.InJournalSynced, Seq: seq})
 	}

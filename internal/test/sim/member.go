@@ -3,7 +3,6 @@ package sim
 import (
 	"encoding/binary"
 	"fmt"
-	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord"
@@ -228,6 +227,9 @@ func (m *member) startCore(epoch uint64) {
 	x.clock++
 	w.Printf("* member %d leads, epoch %d", m.n, epoch)
 	r := &Router{w: w, volume: m.rows, member: m, incarnation: w.starts, wallOffset: m.wallOffset}
+	if epoch > x.epoch {
+		x.latest, x.epoch = r, epoch
+	}
 	r.OnReply = m.holdReply
 	m.r, m.epoch, m.proposal, m.began, m.lastRequest = r, epoch, 0, x.clock, 0
 	m.gate = readIndexGate{requests: map[uint64]gatedRequest{}, invalidated: map[kv.Hash]int{}}
@@ -266,6 +268,9 @@ func (m *member) checkExpiryClock() {
 func (m *member) stopCore() {
 	if r := m.r; r != nil {
 		m.group.World.As(r, m.group.OnCoreEnd)
+		if x := m.group; r == x.latest {
+			x.latest, x.noCore.volume, x.noCore.inDoubt = x.noCore, r.volume.Snapshot(), r.inDoubt
+		}
 		m.r, m.proposal, m.gate, m.probe, m.stuck = nil, 0, readIndexGate{}, 0, false
 		r.closeCore()
 		m.group.World.As(r, r.dropVolatile)
@@ -282,38 +287,21 @@ func (m *member) finishProposal() {
 	r.queue = append(r.queue, step.Input{Kind: step.InJournalSynced, Seq: seq})
 }
 
-// pumpCore does one piece of the core's pending work: it delivers inputs, proposes journal steps, or
-// answers a read. It reports whether there was any.
-func (m *member) pumpCore() bool {
-	r := m.r
-	switch {
-	case !m.coreRuns():
-		return false
-	case len(r.queue) > 0:
-		q := r.queue
-		r.queue = nil
-		m.group.World.As(r, func() { r.Step(q...) })
-	case m.proposal != 0:
-		return false
-	case len(r.steps) > 0:
-		steps := r.steps
-		r.steps = nil
-		if !slices.ContainsFunc(steps, func(s journaldisk.Step) bool { return len(s.Ops) > 0 }) {
-			r.answers = append(r.answers, m.rows.Commit(steps)...)
-			return true
-		}
-		// The core slews its clock towards its machine's wall clock, and the next core continues from there.
-		m.group.maxExpiryOffset = max(m.group.maxExpiryOffset, r.core.Vitals().Expiry-r.stepped)
-		m.proposal, r.inDoubt = uint64(len(m.group.proposals)+1), steps
-		m.group.proposals[m.proposal] = proposal{r, steps}
-		chunks := raftcore.SplitStep(binary.LittleEndian.AppendUint64(nil, m.proposal), chunkBytes)
-		m.step(raftcore.Input{Kind: raftcore.InPropose, Epoch: m.epoch, N: m.proposal, Step: chunks})
-	case len(r.answers) > 0:
-		a := r.answers[0]
-		r.answers = r.answers[1:]
-		m.group.World.As(r, func() { r.Step(step.Input{Kind: step.InJournalRow, Token: a.Token, Found: a.Found, Bytes: a.Value}) })
-	default:
-		return false
+// pumpCore does one piece of the core's pending work, and reports whether there was any.
+func (m *member) pumpCore() (moved bool) {
+	if m.coreRuns() {
+		m.group.World.As(m.r, func() { moved = m.r.Sync() })
 	}
-	return true
+	return moved
+}
+
+// propose appends journal steps of the member's core to the raft log.
+func (m *member) propose(steps []journaldisk.Step) {
+	x, r := m.group, m.r
+	// The core slews its clock towards its machine's wall clock, and the next core continues from there.
+	x.maxExpiryOffset = max(x.maxExpiryOffset, r.core.Vitals().Expiry-r.stepped)
+	m.proposal, r.inDoubt = uint64(len(x.proposals)+1), steps
+	x.proposals[m.proposal] = proposal{r, steps}
+	chunks := raftcore.SplitStep(binary.LittleEndian.AppendUint64(nil, m.proposal), chunkBytes)
+	m.step(raftcore.Input{Kind: raftcore.InPropose, Epoch: m.epoch, N: m.proposal, Step: chunks})
 }

@@ -195,7 +195,11 @@ func (m *member) tickSession(o *member) {
 // deliver gives the member one message that has arrived, or completes a write, and reports whether there
 // was any. It polls the sources in turn, starting at a random one.
 func (m *member) deliver() bool {
-	if m.raft == nil || m.paused {
+	queued := 0
+	for i := range m.inbox {
+		queued += len(m.inbox[i].control) + len(m.inbox[i].data)
+	}
+	if m.raft == nil || m.paused || queued == 0 && m.job == nil {
 		return false
 	}
 	const sources = 2*raftcore.Members + 1

@@ -26,7 +26,9 @@ type RaftGroup struct {
 	rng             *rand.Rand
 	members         [raftcore.Members]*member
 	victim          *member                                 // target of the latest fault
-	noCore          *Router                                 // World.Router while no core runs
+	noCore          *Router                                 // World.Router while no core runs, with the latest core's journal
+	latest          *Router                                 // the core with the highest epoch so far, or noCore once it has ended
+	epoch           uint64                                  // that epoch
 	unreachable     [raftcore.Members]uint64                // the servers that each member cannot reach, one bit each
 	links           [raftcore.Members][raftcore.Members]int // the open connection between each pair of members; 0: none
 	link            int                                     // ID of the latest connection
@@ -68,7 +70,7 @@ func init() { crand.Reader = constantReader{} }
 
 // NewRaftGroup replaces the router of a world that has not started by three members with empty volumes.
 func NewRaftGroup(w *World, seed uint64) *RaftGroup {
-	x := &RaftGroup{World: w, noCore: w.Router, proposals: map[uint64]proposal{}, leaderOfTerm: map[uint64]raftcore.ID{}}
+	x := &RaftGroup{World: w, noCore: w.Router, latest: w.Router, proposals: map[uint64]proposal{}, leaderOfTerm: map[uint64]raftcore.ID{}}
 	w.group = x
 	x.Reseed(seed, 9)
 	skewed := x.rng.IntN(2) == 0
@@ -110,6 +112,9 @@ func (x *RaftGroup) Cores() (cores []*Router) {
 
 // Accepts reports whether the router would read a request now.
 func (r *Router) Accepts() bool { return r.Up() && (r.member == nil || r.member.coreRuns()) }
+
+// IsLatest reports whether no member of a raft group knows a later state of the journal than this router.
+func (r *Router) IsLatest() bool { return r.w.group == nil || r == r.w.group.latest }
 
 // AnyLeader returns a random core that accepts requests, or nil. It may have been deposed without knowing.
 func (x *RaftGroup) AnyLeader() *Router {
@@ -279,6 +284,20 @@ func (x *RaftGroup) StartMembers() {
 			m.wipe()
 		}
 	}
+}
+
+// electionTicks is enough ticks, of all members together, for several elections.
+const electionTicks = 300
+
+// elect starts the members that are down, and runs only the members until one leads. The servers and the
+// world's clock stand still, as they do while a single router restarts.
+func (x *RaftGroup) elect() {
+	x.StartMembers()
+	for i := 0; i < electionTicks && x.latest == x.noCore; i++ {
+		x.randomMember().tick()
+		x.settleMembers()
+	}
+	x.selectRouter()
 }
 
 // InSync reports whether all members vote, only one has a core, and all have applied the same entries.

@@ -113,11 +113,22 @@ func (x *RaftGroup) Kill() bool {
 	return true
 }
 
-// KillLeader kills the leader, if there is one.
-func (x *RaftGroup) KillLeader() {
-	if lead := x.leader(); lead != nil {
-		lead.kill()
+// crash kills the member of a core, which first proposes its next n journal steps if it can. One time in
+// four, the other members lose power too.
+func (x *RaftGroup) crash(r *Router, n int) {
+	if r.core == nil {
+		return
 	}
+	if r.member.releaseReplies(); n > 0 && r.inDoubt == nil {
+		r.commit(n)
+	}
+	all := x.rng.IntN(4) == 0
+	for _, m := range x.members {
+		if m == r.member || all && m.raft != nil {
+			m.kill()
+		}
+	}
+	x.selectRouter()
 }
 
 // HandOver stops the leader's core, and transfers leadership to a random member.

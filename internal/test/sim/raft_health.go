@@ -87,6 +87,9 @@ func (x *RaftGroup) BlockCore() bool {
 func (m *member) heal() {
 	m.ticksStopped, m.paused, m.stuck, m.crashOnWrite = false, false, false, false
 	m.faults, m.network = diskFaults{}, linkFaults{}
+	if m.r != nil {
+		m.r.HoldSync = false
+	}
 }
 
 // Suspect describes the one member that HealMajority has left with its faults.

@@ -35,8 +35,12 @@ type Router struct {
 	OnReply func(r step.Reply, b []byte)
 }
 
-// Start starts a core on the journal's rows.
+// Start starts a core on the journal's rows. With three routers, the members elect a leader.
 func (r *Router) Start() error {
+	if r.w.group != nil {
+		r.w.group.elect()
+		return nil
+	}
 	epoch, err := r.volume.Open()
 	if err != nil {
 		return err
@@ -65,6 +69,10 @@ func (r *Router) Stop() {
 	r.effects.Reset()
 	r.core.Stop(r.w.now, &r.effects)
 	r.applyEffects()
+	if r.member != nil {
+		r.CutPower(4)
+		return
+	}
 	r.closeCore() // no more steps; the queued ones reach the disk
 	r.volume.Stop(r.steps)
 	r.HoldSync = false
@@ -75,8 +83,12 @@ func (r *Router) Stop() {
 func (r *Router) Kill() { r.CutPower(0) }
 
 // CutPower stops the router as a power loss does. The given number of fourths of the unsynced steps reach
-// the disk.
+// the disk or, with three routers, are proposed to the followers.
 func (r *Router) CutPower(fourths int) {
+	if r.w.group != nil {
+		r.w.group.crash(r, len(r.steps)*fourths/4)
+		return
+	}
 	r.closeCore()
 	r.volume.CutPower(r.steps, fourths)
 	r.dropVolatile()
@@ -125,9 +137,14 @@ func (r *Router) linkDown(link step.LinkID) {
 }
 
 // Fail makes the journal fail while the first n pending steps are in flight. They may reach the disk, but
-// are not reported as synced.
+// are not reported as synced. A member of a raft group leaves it until its next start.
 func (r *Router) Fail(n int) {
 	n, _ = r.pendingPrefix(n)
+	if r.w.group != nil {
+		r.Step(step.Input{Kind: step.InJournalFailed})
+		r.w.group.crash(r, n)
+		return
+	}
 	under := r.steps[:n]
 	r.volume.Fail(under)
 	r.steps, r.answers, r.inDoubt, r.failed = nil, nil, under, true
@@ -163,7 +180,11 @@ func (r *Router) Snapshot() (restore func(*Router)) {
 // Up reports whether the router runs and serves.
 func (r *Router) Up() bool { return r.core != nil && r.core.Serving() }
 
+// Step gives the core a batch of inputs, and carries out its effects. A router that is down ignores them.
 func (r *Router) Step(in ...step.Input) {
+	if r.core == nil {
+		return
+	}
 	r.effects.Reset()
 	r.effects.Limit, r.effects.BusyMillis = r.w.Limit, r.w.BusyMillis
 	if r.w.Notifies {
@@ -180,7 +201,7 @@ func (r *Router) Step(in ...step.Input) {
 
 // recordLayout copies the core's layout to the world, where it stays available while the router is down.
 func (r *Router) recordLayout() {
-	if l := r.core.Layout(); r == r.w.Router && l.Version != r.w.layout.Version {
+	if l := r.core.Layout(); r == r.w.Router && l.Version != r.w.layout.Version && r.IsLatest() {
 		now := *l
 		r.w.layout = &now
 	}

@@ -13,11 +13,8 @@ func (w *World) SettlePartly(rounds int) {
 	}
 }
 
-// Tick advances the time of a world with one router by one tick, and delivers nothing.
+// Tick advances the time by one tick for the router and the servers, and delivers nothing.
 func (w *World) Tick() { w.tick(w.Router) }
-
-// LastIncarnation returns the incarnation of the core that started last.
-func (x *RaftGroup) LastIncarnation() int { return x.World.starts }
 
 // Enqueue gives a running core an input with its next batch. Unlike Request, it may be called from OnReply.
 func (r *Router) Enqueue(in step.Input) {

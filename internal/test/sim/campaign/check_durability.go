@@ -19,7 +19,7 @@ type durabilityChecker struct {
 
 // checkDurable checks that each key's newest durable record is still on some disk, or was superseded.
 func (dc *durabilityChecker) checkDurable() {
-	if !dc.relaxedDurability() || dc.out.Failure != nil {
+	if !dc.relaxedDurability() || dc.out.Failure != nil || !dc.w.Router.IsLatest() {
 		return
 	}
 	if !dc.calls.deposed.absent() { // there are two journals

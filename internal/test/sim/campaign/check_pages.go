@@ -59,11 +59,7 @@ func (pc *pageChecker) Writing(w *replica.Write) {
 
 // journalIsCurrent reports whether the world's router has the store's latest journal.
 func (pc *pageChecker) journalIsCurrent() bool {
-	rt := pc.w.Router
-	if pc.group != nil {
-		return rt.Up() && rt.Incarnation() == pc.group.LastIncarnation()
-	}
-	return !pc.model.adopting && pc.w.Paused == nil
+	return pc.w.Router.IsLatest() && !pc.model.adopting && pc.w.Paused == nil
 }
 
 // newestDurable returns the head of a key's newest record on any disk. A record that a server has collected

@@ -24,7 +24,7 @@ type sizeChecker struct {
 
 // onStep checks that a store with room neither evicts keys nor makes its driver refuse writes.
 func (sc *sizeChecker) onStep(e *step.Effects) {
-	if sc.group == nil || sc.w.Router.Incarnation() == sc.group.LastIncarnation() {
+	if sc.w.Router.IsLatest() {
 		sc.reported = e.Stored
 	}
 	if !sc.hasRoom || e.Limit.Bytes == 0 {

@@ -168,9 +168,7 @@ func (c *churn) crashRouter() {
 		srv.Unplugged = true
 		srv.Disconnect()
 	}
-	if c.group != nil {
-		c.group.KillLeader()
-	} else if c.model.routerMayCrash() {
+	if c.model.routerMayCrash() {
 		c.router.killRouter(0, 0)
 		c.router.startRouter()
 	}

@@ -25,7 +25,7 @@ const (
 const fullListingOneIn = 100
 
 func hasCollections(seed uint64) bool {
-	return rand.NewPCG(seed, 0xc011).Uint64()%collectionsOneIn == 0
+	return isProduction(seed) || rand.NewPCG(seed, 0xc011).Uint64()%collectionsOneIn == 0
 }
 
 // drawCollections draws sizes so small that a few dozen members fill a tree of several levels, and that most

@@ -47,15 +47,6 @@ type clockInjector struct {
 	expiry *expiryChecker
 }
 
-// applicableClockFaults returns the clock faults for this run. The last one restarts the only router, so it
-// is omitted with three routers.
-func (ci *clockInjector) applicableClockFaults() []faultSpec {
-	if ci.group != nil {
-		return clockFaults[:len(clockFaults)-1]
-	}
-	return clockFaults
-}
-
 // jumpWall moves the wall clock, and reports whether it did. It refuses to go back while the journal is
 // lost: the record of reported expiries is lost too, so that would be a double fault.
 func (ci *clockInjector) jumpWall(millis int64) bool {

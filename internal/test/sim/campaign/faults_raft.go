@@ -172,12 +172,6 @@ func (mi *raftInjector) pauseMembers(s *Step) bool {
 	return true
 }
 
-// fillMemberDisk fills a disk. From then on a full journal is a valid reason to refuse a write.
-func (mi *raftInjector) fillMemberDisk(*Step) bool {
-	mi.liveness.journalSpaceClock = 1 << 62
-	return mi.group.FillDisk()
-}
-
 // readAtDeposedLeader cuts the leader off, has its successor write every key, and then reads them at the
 // old leader, which has noticed nothing.
 func (mi *raftInjector) readAtDeposedLeader(s *Step) bool {

@@ -6,7 +6,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// routerFaults affect a single running router.
+// routerFaults affect a running router: the only one, or the leader of three.
 var routerFaults = []faultSpec{
 	{"crash, unsynced writes lost", []faultClass{rowRouter, rowPower}, 2, always(func(r *run, _ *Step) { r.router.killRouter(0, 0) })},
 	{"crash during a journal sync", []faultClass{rowRouter, rowPower, rowTorn}, 2, func(r *run, s *Step) bool {
@@ -41,7 +41,7 @@ var routerFaults = []faultSpec{
 	{"pause together with all servers", []faultClass{rowPause}, 1, always(func(r *run, s *Step) { r.w.Pause(s.Millis * 10) })},
 }
 
-// routerInjector crashes and restarts a single router, and injects faults into its journal and its volume.
+// routerInjector crashes and restarts the router, and injects faults into its journal and its volume.
 type routerInjector struct {
 	*env
 	calls       *callLog
@@ -126,12 +126,13 @@ func (ri *routerInjector) isReplayingHints() bool {
 func (ri *routerInjector) corruptJournal(s *Step) bool {
 	k := &ri.p.Keys[s.Key]
 	h := ri.model.journalHead(k)
-	if h.Kind != kv.Live || h.Length == 0 {
+	if h.Kind != kv.Live || h.Length == 0 || !ri.w.Router.IsLatest() {
 		return false
 	}
 	for _, n := range ri.w.Holders(k.partition()) {
 		if !h.Newer(ri.w.Servers[n].DurableHead(k.DB, k.Name)) {
 			ri.cover(stateJournalCorrupted)
+			ri.model.corruptOnMember[h] = ri.group != nil
 			return ri.w.Router.CorruptRecord(k.DB, k.Name)
 		}
 	}
@@ -141,6 +142,10 @@ func (ri *routerInjector) corruptJournal(s *Step) bool {
 // fillJournalDisk temporarily fills the journal's disk up to the reserve for mandatory writes. Entries
 // whose record a server holds then drop their values.
 func (ri *routerInjector) fillJournalDisk(s *Step) bool {
+	if ri.group != nil {
+		ri.liveness.journalSpaceClock = 1 << 62 // from now on, a full journal is a valid reason for a refusal
+		return ri.group.FillDisk()
+	}
 	rt := ri.w.Router
 	if rt.Failed() || !rt.Up() {
 		return false

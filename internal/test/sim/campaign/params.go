@@ -64,13 +64,16 @@ func drawParams(seed uint64, rng *rand.Rand) *Params {
 		Seed: seed, Servers: servers, Duplication: min(servers, pick(rng, 1, 2, 2, 2, 3, 3, 4, 5, 5)) - 1, Databases: pick(rng, 1, 2, 2, 3, 5),
 		Clients: 1 + rng.IntN(5), Steps: 40 + rng.IntN(260),
 	}
+	if isProduction(seed) {
+		p.Servers, p.Duplication = max(servers, 2), 1
+	}
 	p.ValueBytes = pick(rng, []int{0}, []int{0, 20, 200}, []int{0, 3000}, []int{0, 0, 0, 40_000})
 	for i := range pick(rng, 1, 2, 3, 4, 5, 6, 10) {
 		p.Keys = append(p.Keys, Key{DB: kv.DB(rng.IntN(p.Databases)), Name: fmt.Appendf(nil, "key%d", i), Class: keyClass(rng.IntN(3))})
 	}
 	p.Config = drawConfig(rng)
 	p.drawEngine()
-	p.Config.Geometry = placement.New(servers, p.Duplication, sim.Databases)
+	p.Config.Geometry = placement.New(p.Servers, p.Duplication, sim.Databases)
 	for i := range p.Weights {
 		p.Weights[i] = categoryWeights[i] * pick(rng, 1, 2, 2, 2, 4) / 2
 	}

@@ -77,9 +77,7 @@ func Draw(seed uint64) *Plan {
 	for range p.Steps {
 		p.List = append(p.List, d.drawStep())
 	}
-	if !p.RaftGroup {
-		p.drawScenarios()
-	}
+	p.drawScenarios()
 	p.drawMoves()
 	return p
 }

@@ -2,9 +2,7 @@ package campaign
 
 import (
 	"math/rand/v2"
-	"slices"
 
-	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/test/sim"
 )
 
@@ -13,6 +11,10 @@ import (
 // One seed in raftOneIn has three routers in a raft group. Clients and oracle are the same as with one
 // router.
 const raftOneIn = 3
+
+// isProduction reports whether a seed has the production configuration: three routers, collections and two
+// replicas. Two thirds of the seeds with three routers do; the others draw these parameters as usual.
+func isProduction(seed uint64) bool { return seed%raftOneIn == 0 && seed%27 < 18 }
 
 // memberFaults affect the routers of a raft group, their disks and their links.
 var memberFaults = []faultSpec{
@@ -26,7 +28,7 @@ var memberFaults = []faultSpec{
 	}},
 	{"hung disk", []faultClass{rowMemberHealth}, 3, onGroup((*sim.RaftGroup).HangDisk)},
 	{"slow disk", []faultClass{rowMemberHealth}, 3, onGroup((*sim.RaftGroup).SlowDisk)},
-	{"disk full", []faultClass{rowMemberHealth}, 2, func(r *run, s *Step) bool { return r.members.fillMemberDisk(s) }},
+	{"disk full", []faultClass{rowMemberHealth}, 2, func(r *run, s *Step) bool { return r.router.fillJournalDisk(s) }},
 	{"slow link", []faultClass{rowMemberHealth}, 3, onGroup((*sim.RaftGroup).SlowLink)},
 	{"one-way or two-way link stall", []faultClass{rowMemberHealth}, 2, onGroup((*sim.RaftGroup).Blackhole)},
 	{"leader's core blocked, heartbeats continue", []faultClass{rowMemberHealth}, 1, onGroup((*sim.RaftGroup).BlockCore)},
@@ -49,19 +51,19 @@ func onGroup(fault func(*sim.RaftGroup) bool) func(*run, *Step) bool {
 // raftWeights replaces categoryWeights. It has no micro-steps, because random small events follow every
 // step.
 var raftWeights = [categories]int{
-	traffic: 100, settle: 2, passTime: 4, server: 4, router: 9, network: 2, clocks: 1, clientFault: 3, sweep: 1,
+	traffic: 100, settle: 2, passTime: 4, server: 14, router: 12, network: 4, clocks: 2, clientFault: 3, sweep: 1,
 }
 
 // maxEvents bounds the random small events after a step.
 const maxEvents = 70
 
-// adaptToRaft turns off the features that are simulated with a single router only.
+// adaptToRaft gives the run three routers. A raft group refills a lost volume itself (memberFaults), and
+// only a router that has left its group adopts the servers, so routerVolumeFaults do not apply.
 func (p *Params) adaptToRaft() {
-	p.RaftGroup, p.Weights, p.Steps = true, raftWeights, 30+p.Steps/3
-	p.Engine, p.Journal = engineModel, engineModel
-	p.JournalFaults, p.RotateDurability, p.AlwaysAdopt = false, false, false
+	p.RaftGroup, p.Weights, p.Steps = true, raftWeights, 34+p.Steps*3/8
+	p.Journal = engineModel
+	p.JournalFaults, p.AlwaysAdopt = false, false
 	c := &p.Config
-	c.Durability = wire.DurabilityAlways
 	c.SilenceMillis = min(c.AwayMillis, max(1000, 2*c.HeartbeatMillis)) // as internal/router/failover sets it
 }
 
@@ -72,12 +74,18 @@ func (r *run) bootRaftGroup() {
 	r.clients.routes.rng = r.p.stream(0x3)
 	r.group.StartMembers()
 	r.startServers()
-	for waited := int64(0); !r.group.InSync(); waited += 100 {
-		if r.w.Pass(100); waited > convergeMillis {
-			r.failf("LIVE", "", "the raft group did not bootstrap: %s", r.group)
-			return
-		}
+	if !r.awaitGroup(convergeMillis) {
+		r.failf("LIVE", "", "the raft group did not bootstrap: %s", r.group)
 	}
+}
+
+// awaitGroup lets up to millis pass until the members are in sync, and reports whether they are.
+func (r *run) awaitGroup(millis int64) bool {
+	for ; millis > 0 && !r.group.InSync(); millis -= 100 {
+		r.group.StartMembers()
+		r.w.Pass(100)
+	}
+	return r.group.InSync()
 }
 
 // runRaftStep runs a step, and then random small events.
@@ -89,18 +97,6 @@ func (r *run) runRaftStep(i int, s *Step) {
 		r.w.As(rt, func() { r.rebalance.moveReplicas(s) })
 	}
 	r.group.Act(r.clients.routes.rng.IntN(maxEvents))
-}
-
-// runRaftServerStep injects a fault that destroys no data, or starts a server that is down. The other
-// faults are left out, because their preconditions assume a single valid journal.
-func (r *run) runRaftServerStep(s *Step) {
-	if srv := r.w.Servers[s.Server]; !srv.Alive() {
-		r.must(srv.Start())
-		return
-	}
-	harmless := func(w faultClass) bool { return w == rowKill || w == rowPower || w == rowPause || w == rowDisk }
-	list := slices.DeleteFunc(slices.Clone(serverFaults), func(m faultSpec) bool { return !slices.ContainsFunc(m.classes, harmless) })
-	r.injectRandom(targetServer, list, s)
 }
 
 // countRaftStates counts the states that the raft group reached.

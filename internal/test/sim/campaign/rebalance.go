@@ -67,10 +67,9 @@ func (rb *rebalancer) moveReplicas(s *Step) {
 }
 
 // corruptBeforeMove corrupts, before every second move, all replicas of the step's key except the one that
-// a shift would drop first. It does nothing with three routers: a deposed leader doesn't know which
-// replicas stay.
+// a shift would drop first.
 func (rb *rebalancer) corruptBeforeMove(s *Step) {
-	if s.Roll%2 == 1 || rb.p.RaftGroup {
+	if s.Roll%2 == 1 {
 		return
 	}
 	spared := false

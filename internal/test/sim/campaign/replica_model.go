@@ -17,6 +17,8 @@ type replicaModel struct {
 	resized   bool                  // a resize was requested
 	shifted   reqtable.PartitionSet // partitions of which a single replica was moved
 
+	corruptOnMember map[kv.Head]bool // records that are corrupt in the journal of one of three routers
+
 	// These are indexed by server.
 	mayHaveLost  []bool   // since its last session it may have lost unsynced writes, or got an older volume
 	needsRouter  []bool   // the loss is detected only if the router survives until the next session
@@ -25,11 +27,12 @@ type replicaModel struct {
 
 func newReplicaModel(e *env) *replicaModel {
 	return &replicaModel{
-		env:          e,
-		collected:    collectedRecords{},
-		mayHaveLost:  make([]bool, e.p.Servers),
-		needsRouter:  make([]bool, e.p.Servers),
-		sessionEpoch: make([]uint64, e.p.Servers),
+		env:             e,
+		collected:       collectedRecords{},
+		corruptOnMember: map[kv.Head]bool{},
+		mayHaveLost:     make([]bool, e.p.Servers),
+		needsRouter:     make([]bool, e.p.Servers),
+		sessionEpoch:    make([]uint64, e.p.Servers),
 	}
 }
 
@@ -84,7 +87,7 @@ func (rm *replicaModel) journalHead(k *Key) kv.Head {
 
 // stableHead returns a hint's record if it includes the value and no pending journal write changes it.
 func (rm *replicaModel) stableHead(k *Key, hint *rows.Hint) kv.Head {
-	if !hint.Head.Exists() || rm.internals().Changing(k.DB, k.Name) {
+	if !hint.Head.Exists() || rm.corruptOnMember[hint.Head] || rm.internals().Changing(k.DB, k.Name) {
 		return kv.Head{}
 	}
 	return hint.Whole()

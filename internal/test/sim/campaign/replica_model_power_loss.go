@@ -15,7 +15,7 @@ import (
 // such a loss is safe to inject, and otherwise all four.
 func (rm *replicaModel) limitPowerLoss(n, kept int) int {
 	if kept < 4 && rm.relaxedDurability() && rm.w.Servers[n].Unsynced() {
-		if !rm.powerLossIsSafe(n, kept) {
+		if !rm.w.Router.IsLatest() || !rm.powerLossIsSafe(n, kept) {
 			return 4
 		}
 		rm.cover(stateRelaxedCut)
@@ -60,12 +60,12 @@ func (rm *replicaModel) powerLossIsSafe(n, kept int) bool {
 
 // rollbackIsDetected reports whether the router will detect that server n returns with apply sequence left
 // after confirming higher ones. If that depends on the router's memory, it forbids router crashes until the
-// server's next session.
+// server's next session. A raft group may replace its leader at any time, so only its journal counts.
 func (rm *replicaModel) rollbackIsDetected(n int, left uint64) bool {
 	if rm.internals().Applied(placement.Server(n)) > left {
 		return true
 	}
-	if rt := rm.w.Router; rt.Down() || rt.Failed() || rm.internals().Vitals().Epoch != rm.sessionEpoch[n] {
+	if rt := rm.w.Router; rm.group != nil || rt.Down() || rt.Failed() || rm.internals().Vitals().Epoch != rm.sessionEpoch[n] {
 		return false
 	}
 	rm.needsRouter[n] = true

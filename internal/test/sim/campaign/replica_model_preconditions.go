@@ -7,15 +7,15 @@ import (
 )
 
 // Preconditions of the faults that destroy data. A record may be corrupted or wiped only while the store
-// can still recover it from elsewhere.
+// can still recover it from elsewhere. With three routers, only the latest leader's journal shows that.
 
 // expendable reports whether everything on server n's disk is also on another server or in the journal.
 func (rm *replicaModel) expendable(n int) bool { return rm.expendableExcept(n, -1) }
 
 // expendableExcept is like expendable, but ignores one key.
 func (rm *replicaModel) expendableExcept(n, key int) bool {
-	if rm.adopting {
-		return false // the adoption needs its knowledge of the router
+	if rm.adopting || !rm.w.Router.IsLatest() { // an adoption needs the server's knowledge of the router
+		return false
 	}
 	for i := range rm.p.Keys {
 		if i != key && !rm.keyExpendable(n, &rm.p.Keys[i]) {
@@ -62,7 +62,7 @@ func (rm *replicaModel) routerReliesOn(n int, k *Key) bool {
 // mayCorrupt reports whether running server n holds a value of the key that is safe to corrupt.
 func (rm *replicaModel) mayCorrupt(n int, k *Key) bool {
 	mine := rm.w.Servers[n].DurableHead(k.DB, k.Name)
-	if mine.Kind != kv.Live || !rm.hasIntactCopy(n, k, mine) {
+	if mine.Kind != kv.Live || !rm.w.Router.IsLatest() || !rm.hasIntactCopy(n, k, mine) {
 		return false
 	}
 	now, _ := rm.w.Servers[n].Store().Head(k.DB, k.Name)

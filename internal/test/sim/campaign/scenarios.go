@@ -230,6 +230,9 @@ func (t *scenario) healFaults() bool {
 	r := t.r
 	r.healer.endFaults()
 	r.w.Settle()
+	if r.group != nil && !r.awaitGroup(serveMillis) {
+		return false
+	}
 	for range healthyMillis / step.TickInterval {
 		if t.replicasHealthy() {
 			return true

@@ -197,7 +197,7 @@ func hintReplayDuringRead(t *scenario) bool {
 
 // randomEventsOnKey applies many small random events to one key and its replicas.
 func randomEventsOnKey(t *scenario) bool {
-	r, k, rt := t.r, &t.r.p.Keys[t.key], t.r.w.Router
+	r, k := t.r, &t.r.p.Keys[t.key]
 	for range 15 + t.rng.IntN(30) {
 		n := t.replicas[t.rng.IntN(len(t.replicas))]
 		srv := t.server(n)
@@ -222,7 +222,7 @@ func randomEventsOnKey(t *scenario) bool {
 		case 11:
 			srv.DeliverSome(1 + t.rng.IntN(2))
 		case 12:
-			rt.HoldSync = !rt.HoldSync
+			r.w.Router.HoldSync = !r.w.Router.HoldSync
 		case 13:
 			t.advance([]int64{step.TickInterval, 3 * step.TickInterval, r.p.Config.DeadlineMillis}[t.rng.IntN(3)])
 		case 14:
@@ -235,7 +235,7 @@ func randomEventsOnKey(t *scenario) bool {
 			t.crashOrStart(n)
 		}
 	}
-	rt.HoldSync = false
+	r.w.Router.HoldSync = false
 	r.w.Settle()
 	return true
 }

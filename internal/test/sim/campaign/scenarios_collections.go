@@ -10,7 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
-// collectionScenarios are played between the steps of runs with collections and one router.
+// collectionScenarios are played between the steps of runs with collections.
 var collectionScenarios = []faultSpec{
 	{"random requests and faults", []faultClass{rowRouter, rowKill, rowPartition}, 4, onCollections(randomEventsOnCollections)},
 	{"router crash leaves a checkpoint's new roots on one replica", []faultClass{rowRouter, rowPower}, 3, onCollections(unrecordedSwap)},
@@ -49,7 +49,7 @@ func (r *run) runCollections(s *Step) {
 	case !r.p.Collections:
 	case r.p.Scripts && rng.IntN(25) == 0:
 		cw.raceScripts()
-	case r.group == nil && rng.IntN(collectionScenarioOneIn) == 0:
+	case rng.IntN(collectionScenarioOneIn) == 0:
 		r.injectRandom(targetCollections, collectionScenarios, &Step{Which: rng.Uint32(), Roll: rng.Uint32(), Key: s.Key})
 	case rng.IntN(100) == 0:
 		r.moveCollectionReplica(s)

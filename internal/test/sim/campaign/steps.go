@@ -37,7 +37,7 @@ func (r *run) runStep(i int, s *Step) {
 	case network:
 		r.injectRandom(targetLink, networkFaults, s)
 	case clocks:
-		r.injectRandom(targetClock, r.clocks.applicableClockFaults(), s)
+		r.injectRandom(targetClock, clockFaults, s)
 	case clientFault:
 		r.injectRandom(targetClient, clientFaults, s)
 	case randomScenario, finalScenario:
@@ -72,9 +72,10 @@ func (r *run) runMicroStep(s *Step) {
 	}
 }
 
-// runRouterStep restarts the router if it is down, failed or fenced, and otherwise injects a fault.
+// runRouterStep restarts the router if it is down, failed or fenced, and otherwise injects a fault. With
+// three routers, most steps inject a fault that only a raft group can have.
 func (r *run) runRouterStep(s *Step) {
-	if r.group != nil {
+	if r.group != nil && s.Roll>>12%4 > 0 {
 		r.runMemberStep(s)
 		return
 	}
@@ -103,10 +104,6 @@ func (r *run) runRouterStep(s *Step) {
 
 // runServerStep injects a fault into a running server. A stopped server gets a volume fault and restarts.
 func (r *run) runServerStep(s *Step) {
-	if r.group != nil {
-		r.runRaftServerStep(s)
-		return
-	}
 	srv := r.w.Servers[s.Server]
 	if srv.Alive() {
 		r.injectRandom(targetServer, serverFaults, s)

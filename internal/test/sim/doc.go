@@ -25,8 +25,8 @@
 //     internal/server/store/valuelog. Read errors while a volume is opened are not tested.
 //   - A stale backup of the router's disk that looks current: it was started equally often, one server has no
 //     later information, and the power fails before another server has connected. No known seed does this.
-//   - With three routers, no server loses its volume or has a corrupt value, durability is never relaxed, the
-//     disks are models, and the campaign's scripted scenarios are not run. No reply has a deadline, except in
+//   - With three routers, the real journal only mirrors a model of each disk, and has no torn writes or disk
+//     errors. The step from a group to --alone --adopt is not simulated. No reply has a deadline, except in
 //     the liveness checks. The transport between routers and the ReadIndex gate are models; the real ones and
 //     the client proxy are tested with real processes.
 //   - The liveness checks of three routers first close the links of servers that are in a handshake. Such a

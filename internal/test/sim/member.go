@@ -67,6 +67,9 @@ func (m *member) start() {
 	m.disk.Starts++
 	m.disk.Random = m.group.rng.Uint64()
 	m.diskState = diskState{synced: m.clone(), staged: map[uint64]journaldisk.Volume{}}
+	if d := m.group.World.journals; d != nil {
+		m.mirror = d.Join(m.files, &m.disk, m.rows)
+	}
 	m.raft, m.times, m.lastLeader = raftcore.New(memberConfig, m.disk), rows.RowClock{}, -1
 	m.inbox, m.link, m.sending = [raftcore.Members]inbox{}, [raftcore.Members]int{}, [raftcore.Members]transfer{}
 	m.group.World.Printf("* member %d starts", m.n)
@@ -77,9 +80,15 @@ func (m *member) start() {
 
 // kill stops the member as a power loss does: any number of its last unsynced writes are lost.
 func (m *member) kill() {
+	if m.raft == nil {
+		return
+	}
 	m.group.World.Printf("* member %d is killed", m.n)
 	m.stopCore()
 	m.flush(m.group.rng.IntN(len(m.unsynced) + 1))
+	if m.mirror != nil {
+		m.synced.files = m.mirror.CutPower(&m.synced.disk)
+	}
 	m.raft, m.volume, m.diskState, m.paused = nil, *m.synced, diskState{}, false
 	for _, o := range m.group.members {
 		o.notifyDown(m)

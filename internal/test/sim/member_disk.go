@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/distributedstorage/ds/internal/coord/rows"
@@ -15,12 +16,13 @@ import (
 
 // volume is the content of a member's disk.
 type volume struct {
-	disk raftcore.Stored
-	rows journaldisk.Volume
+	disk  raftcore.Stored
+	rows  journaldisk.Volume
+	files *vfs.MemFS // of the real journal at the latest crash; nil if there are none
 }
 
 func (v *volume) clone() *volume {
-	c := &volume{v.disk, v.rows.Snapshot()}
+	c := &volume{v.disk, v.rows.Snapshot(), v.files}
 	c.disk.Log = slices.Clone(c.disk.Log)
 	return c
 }
@@ -32,6 +34,7 @@ type diskState struct {
 	unsynced []*diskJob // completed since
 	staged   map[uint64]journaldisk.Volume
 	stagings uint64
+	mirror   *journaldisk.RaftMirror // nil without World.UseJournal
 }
 
 // diskFaults are the current faults of a member's disk.
@@ -123,6 +126,9 @@ func (m *member) takeStaged(id uint64) journaldisk.Volume {
 func (m *member) flush(n int) {
 	for _, job := range m.unsynced[:n] {
 		m.replay(m.synced, job)
+		if m.mirror != nil {
+			m.mirror.Write(job.Write, job.installed, func(c raftcore.Chunks) []journaldisk.Step { return m.findProposal(c).steps })
+		}
 	}
 	m.unsynced = m.unsynced[:0]
 }
@@ -138,14 +144,19 @@ func (m *member) replay(v *volume, job *diskJob) {
 		if v.disk.At = a.At; a.Step == nil {
 			continue
 		}
-		t, ok := m.group.proposals[binary.LittleEndian.Uint64(a.Step.Join(0))]
-		if !ok {
-			panic(fmt.Sprintf("member %d applies what no core has made", m.n))
-		}
+		t := m.findProposal(a.Step)
 		if reads := v.rows.Commit(t.steps); v == &m.volume {
 			m.noteApplied(&t, a.Live, reads)
 		}
 	}
+}
+
+func (m *member) findProposal(c raftcore.Chunks) proposal {
+	t, ok := m.group.proposals[binary.LittleEndian.Uint64(c.Join(0))]
+	if !ok {
+		panic(fmt.Sprintf("member %d applies what no core has made", m.n))
+	}
+	return t
 }
 
 func (v *volume) save(s *raftcore.Save) {

@@ -75,8 +75,8 @@ func NewRaftGroup(w *World, seed uint64) *RaftGroup {
 	x.Reseed(seed, 9)
 	skewed := x.rng.IntN(2) == 0
 	for n := range x.members {
-		m := &member{group: x, n: n, volume: volume{rows: journaldisk.NewModel()}}
-		m.disk.ID = m.newID()
+		m := &member{group: x, n: n}
+		m.volume = m.newVolume()
 		if skewed {
 			m.wallOffset = x.rng.Int64N(2*3600_000) - 3600_000
 		}

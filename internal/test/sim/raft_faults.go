@@ -124,7 +124,7 @@ func (x *RaftGroup) crash(r *Router, n int) {
 	}
 	all := x.rng.IntN(4) == 0
 	for _, m := range x.members {
-		if m == r.member || all && m.raft != nil {
+		if m == r.member || all {
 			m.kill()
 		}
 	}
@@ -177,17 +177,18 @@ func (x *RaftGroup) Wipe() bool {
 }
 
 func (m *member) wipe() {
-	if m.raft != nil {
-		m.kill()
-	}
+	m.kill()
 	m.group.World.Printf("* member %d is wiped", m.n)
-	m.disk, m.rows, m.staleBackup = raftcore.Stored{Incarnation: raftcore.Incarnation{ID: m.newID()}}, journaldisk.NewModel(), false
+	m.volume, m.staleBackup = m.newVolume(), false
 	m.group.Wiped++
 	m.start()
 }
 
-// newID returns the ID for an empty volume.
-func (m *member) newID() raftcore.ID { return raftcore.NewID(m.group.rng.Uint64(), m.n) }
+// newVolume returns an empty volume with a new ID.
+func (m *member) newVolume() (v volume) {
+	v.disk.ID, v.rows = raftcore.NewID(m.group.rng.Uint64(), m.n), journaldisk.NewModel()
+	return v
+}
 
 // Restore replaces a member's volume with a stale backup. It does so only after the others have recorded a
 // later incarnation of that volume; package raftcore documents the cases that go undetected.
@@ -196,9 +197,7 @@ func (x *RaftGroup) Restore() bool {
 	if !x.allVoters() {
 		return false
 	}
-	if m.raft != nil {
-		m.kill()
-	}
+	m.kill()
 	old := m.clone()
 	m.start()
 	x.Act(100 * x.rng.IntN(10))
@@ -207,11 +206,9 @@ func (x *RaftGroup) Restore() bool {
 			return false
 		}
 	}
-	if m.raft != nil {
-		m.kill()
-	}
+	m.kill()
 	x.World.Printf("* member %d has an older copy of its volume", m.n)
-	m.disk, m.rows, m.staleBackup = old.disk, old.rows, true
+	m.volume, m.staleBackup = *old, true
 	m.start()
 	return true
 }
@@ -232,18 +229,16 @@ func (x *RaftGroup) Unmount() bool {
 		return false
 	}
 	third, kept := x.randomMember(), [raftcore.Members]*volume{}
-	if x.rng.IntN(2) == 0 && third.raft != nil {
+	if x.rng.IntN(2) == 0 {
 		third.kill()
 	}
 	for n, m := range x.members {
 		if m == third {
 			continue
 		}
-		if m.raft != nil {
-			m.kill()
-		}
+		m.kill()
 		kept[n] = m.clone()
-		m.disk, m.rows = raftcore.Stored{Incarnation: raftcore.Incarnation{ID: m.newID()}}, journaldisk.NewModel()
+		m.volume = m.newVolume()
 		m.start()
 	}
 	for range 60 {
@@ -253,7 +248,7 @@ func (x *RaftGroup) Unmount() bool {
 	for n, m := range x.members {
 		if m != third {
 			m.kill()
-			m.disk, m.rows = kept[n].disk, kept[n].rows
+			m.volume = *kept[n]
 			m.start()
 		}
 	}
@@ -270,9 +265,7 @@ func (x *RaftGroup) VoteTwice() bool {
 	order := x.rng.Perm(raftcore.Members)
 	first, voter, second := x.members[order[0]], x.members[order[1]], x.members[order[2]]
 	for _, m := range x.members {
-		if m.raft != nil {
-			m.kill()
-		}
+		m.kill()
 	}
 	for _, m := range x.members {
 		m.start()

@@ -48,9 +48,17 @@ func (w *World) LatestExpiry() int64 {
 	return latest
 }
 
-// Close discards the cores of a world that is no longer needed.
+// Close discards the cores and the members' journals of a world that is no longer needed.
 func (w *World) Close() {
 	for _, r := range w.routers() {
 		r.closeCore()
+	}
+	if w.group == nil {
+		return
+	}
+	for _, m := range w.group.members {
+		if m.mirror != nil {
+			m.mirror.CutPower(&m.synced.disk)
+		}
 	}
 }

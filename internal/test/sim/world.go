@@ -30,7 +30,8 @@ type World struct {
 	BusyMillis      int64      // see step.Effects
 	Paused          *Router    // a second, paused router, whose traffic waits; nil if there is none
 	Servers         []*Server
-	group           *RaftGroup // nil with a standalone router
+	group           *RaftGroup            // nil with a standalone router
+	journals        *journaldisk.Durables // see UseJournal
 	now             step.Now
 	nextLink        step.LinkID
 	starts          int   // number of router starts; gives each a distinct journal ID in case it adopts the store
@@ -100,10 +101,10 @@ func (w *World) UseEngine(reached *serverdisk.Coverage) {
 	}
 }
 
-// UseJournal gives the router an empty volume with a real journal. Call it before the router starts.
+// UseJournal gives every router an empty volume with a real journal. Call it before any router starts.
 func (w *World) UseJournal(d *journaldisk.Durables) {
 	d.Geometry = w.Geometry
-	w.Router.volume = d.New()
+	w.journals, w.Router.volume = d, d.New()
 }
 
 // Holders returns the servers that have a replica of the partition, in the router's latest layout.

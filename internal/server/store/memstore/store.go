@@ -29,6 +29,11 @@ type Store struct {
 
 	expiredAt map[kv.Partition]int64 // time of the latest Expire that found an expired record
 
+	// The latest result of Keyspace, which each heartbeat of a simulation requests; nil after an expiry.
+	counts            []wire.Keyspace
+	countedAt         replica.LSN
+	countedPartitions string
+
 	digests [kv.Partitions]digest.Digest      // digests of the applied state
 	used    [kv.Partitions / 64]atomic.Uint64 // bitmap of partitions that ever held a record
 }
@@ -270,6 +275,9 @@ func (s *Store) Totals() (live uint64, highest kv.Version) {
 func (s *Store) Keyspace(partitions []byte) (list []wire.Keyspace) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.counts != nil && s.countedAt == s.applied.lsn && s.countedPartitions == string(partitions) {
+		return slices.Clone(s.counts)
+	}
 	for p, part := range s.applied.records {
 		for at, r := range part {
 			if !r.head.LiveAt(s.expiredAt[p]) || !wire.CountsPartition(partitions, p) {
@@ -282,6 +290,7 @@ func (s *Store) Keyspace(partitions []byte) (list []wire.Keyspace) {
 			list[i].Count(len(at.key), &r.head, 1)
 		}
 	}
+	s.counts, s.countedAt, s.countedPartitions = slices.Clone(list), s.applied.lsn, string(partitions)
 	return list
 }
 
@@ -311,6 +320,9 @@ func (s *Store) Expire(p kv.Partition, now int64, all bool, visit func(*wire.Ent
 		} else if r.head.Expiry != 0 {
 			x.Expired = true
 		}
+	}
+	if x.Expired || s.expiredAt[p] != 0 {
+		s.counts = nil
 	}
 	if delete(s.expiredAt, p); !x.Expired {
 		return x

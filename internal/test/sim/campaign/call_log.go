@@ -87,6 +87,9 @@ func (cl *callLog) tooConcurrent(c *oracle.Call) bool {
 
 // orphanAll ends all pending calls with an unknown outcome. Call it when the router dies.
 func (cl *callLog) orphanAll() {
+	if cl.group != nil {
+		return // onCoreEnd has ended the calls of that core, and a deposed leader may have others
+	}
 	for _, c := range cl.history.Calls {
 		if c.Pending() && cl.pending[c.In.Tag] == c {
 			cl.orphanCall(c)

@@ -10,7 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
-// One seed in collectionsOneIn has collections. In the others, the workload uses only strings.
+// The production seeds have collections, and one in collectionsOneIn of the others. The rest use only strings.
 const collectionsOneIn = 4
 
 // Each collection history has two databases, from collectionDB on.

@@ -13,12 +13,13 @@
 //
 // Half of the runs rebalance. The flags below are those of internal/test/sim/run.
 //
-// Every third seed has three routers, with the same clients and oracle; -trio runs only those. There, any
+// Every third seed has three routers, with the same clients, faults, scenarios and engines; -trio runs only
+// those. Two thirds of them have the production configuration: collections and two replicas. In addition, any
 // set of routers is paused, their disks hang, slow down or fill up, and their links are slow or one-way.
 // After a quarter of these faults the campaign heals two routers and checks liveness in simulated time.
 //
-// One seed in four also has collections; -collections runs only those. Half of them have long scripts, kills
-// and listings (scripts.go).
+// Of the other seeds, one in four also has collections; -collections runs only those. Half of them have
+// long scripts, kills and listings (scripts.go).
 //
 // One seed in three publishes "expired" events, and checks them (check_expired_events.go).
 //

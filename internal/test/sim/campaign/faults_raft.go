@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/test/sim"
 )
@@ -194,4 +195,19 @@ func (mi *raftInjector) readAtDeposedLeader(s *Step) bool {
 	mi.clients.routes.forced = nil
 	mi.w.Settle()
 	return true
+}
+
+// relaxedPowerLoss makes a server lose acknowledged writes. Only the leader's memory shows that loss, so the
+// group stays healthy until the server has returned.
+func relaxedPowerLoss(r *run, s *Step) bool {
+	return r.relaxedDurability() && scripted(func(t *scenario) bool {
+		t.advance(serveMillis) // a failover that earlier faults have caused ends meanwhile
+		t.do(command.Set)
+		r.model.leaderStays = true
+		t.cutPower(t.replicas[0])
+		r.model.leaderStays = false
+		lost := !r.model.routerMayCrash()
+		t.readFromOnly(t.replicas[0])
+		return lost
+	})(r, s)
 }

@@ -59,7 +59,7 @@ func catchBug(t *testing.T, info planted.Info) caughtRow {
 		plant(t, info.Bug)
 		o := Options{First: from, Seeds: left, Workers: runtime.GOMAXPROCS(0), Stop: 1, Promise: promise}
 		if info.Rule.Section == planted.Collections || info.Rule.Section == planted.Scripts {
-			o.CollectionsOnly, o.Seeds = true, left/collectionsOneIn
+			o.CollectionsOnly, o.Seeds = true, left*2/5 // their share of the seeds
 		}
 		first := o.Run().First(promise)
 		plant(t, "")

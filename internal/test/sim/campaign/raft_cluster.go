@@ -41,6 +41,7 @@ var memberFaults = []faultSpec{
 	{"volume wiped", []faultClass{rowMemberVolumes}, 4, onGroup((*sim.RaftGroup).Wipe)},
 	{"volume restored from a stale backup", []faultClass{rowMemberVolumes}, 3, onGroup((*sim.RaftGroup).Restore)},
 	{"two members started on empty volumes by mistake", []faultClass{rowMemberVolumes}, 1, onGroup((*sim.RaftGroup).Unmount)},
+	{"server loses relaxed writes, and returns to the same leader", []faultClass{rowPower}, 4, relaxedPowerLoss},
 	{"power loss during a vote", []faultClass{rowMembers, rowPower}, 1, onGroup((*sim.RaftGroup).VoteTwice)},
 }
 
@@ -61,7 +62,6 @@ const maxEvents = 70
 // only a router that has left its group adopts the servers, so routerVolumeFaults do not apply.
 func (p *Params) adaptToRaft() {
 	p.RaftGroup, p.Weights, p.Steps = true, raftWeights, 34+p.Steps*3/8
-	p.Journal = engineModel
 	p.JournalFaults, p.AlwaysAdopt = false, false
 	c := &p.Config
 	c.SilenceMillis = min(c.AwayMillis, max(1000, 2*c.HeartbeatMillis)) // as internal/router/failover sets it

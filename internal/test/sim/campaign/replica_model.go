@@ -18,6 +18,7 @@ type replicaModel struct {
 	shifted   reqtable.PartitionSet // partitions of which a single replica was moved
 
 	corruptOnMember map[kv.Head]bool // records that are corrupt in the journal of one of three routers
+	leaderStays     bool             // a scenario rules out a failover
 
 	// These are indexed by server.
 	mayHaveLost  []bool   // since its last session it may have lost unsynced writes, or got an older volume

@@ -60,12 +60,12 @@ func (rm *replicaModel) powerLossIsSafe(n, kept int) bool {
 
 // rollbackIsDetected reports whether the router will detect that server n returns with apply sequence left
 // after confirming higher ones. If that depends on the router's memory, it forbids router crashes until the
-// server's next session. A raft group may replace its leader at any time, so only its journal counts.
+// server's next session. In a raft group, only a scenario can rule out a failover.
 func (rm *replicaModel) rollbackIsDetected(n int, left uint64) bool {
 	if rm.internals().Applied(placement.Server(n)) > left {
 		return true
 	}
-	if rt := rm.w.Router; rm.group != nil || rt.Down() || rt.Failed() || rm.internals().Vitals().Epoch != rm.sessionEpoch[n] {
+	if rt := rm.w.Router; rm.group != nil && !rm.leaderStays || rt.Down() || rt.Failed() || rm.internals().Vitals().Epoch != rm.sessionEpoch[n] {
 		return false
 	}
 	rm.needsRouter[n] = true

@@ -125,7 +125,7 @@ func (pc *pageChecker) visitTree(value []byte, visit func(*hiddenRecord)) {
 func (pc *pageChecker) visitNamed(h *collectionHistory, named map[hiddenName]bool) {
 	for i := range h.keys {
 		k := &h.keys[i]
-		if h.used>>i&1 == 0 || pc.out.Failure != nil {
+		if h.used>>i&1 == 0 || i%oracle.DatabaseKeys >= oracle.CollectionKeys || pc.out.Failure != nil {
 			continue
 		}
 		id := pc.visitKey(h, k, func(r *hiddenRecord, head kv.Head) {

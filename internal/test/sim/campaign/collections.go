@@ -73,7 +73,7 @@ type collectionClient struct {
 
 const (
 	collectionStepOneIn = 3   // one step in this many is followed by calls
-	stringStepOneIn     = 12  // the same, on strings only
+	stringStepOneIn     = 14  // the same, on strings only
 	swapsOneIn          = 5   // one run in this many has frequent SWAPDB
 	collectionCalls     = 120 // calls that end a history
 	collectionUnknowns  = 4   // writes of unknown outcome that end a history
@@ -235,6 +235,9 @@ func (cw *collectionWorkload) send(h *collectionHistory, client int, form reques
 		Client: client, Statements: list, Began: cw.clock, Ended: math.MaxInt64, Low: from.router.Vitals().Expiry, High: math.MaxInt64,
 	}}
 	c.ClockWasLatest = c.Low == cw.w.LatestExpiry()
+	if cw.w.Notifies && !c.Has("swapdb") {
+		c.Unannounced = ^oracle.KeySet(0)
+	}
 	if form == asTransaction {
 		c.Watched, from.watches = from.watches == h, nil
 	} else if list[0].Argv[0] == "watch" {

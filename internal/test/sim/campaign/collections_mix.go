@@ -138,13 +138,18 @@ func (cw *collectionWorkload) raceWatchers() {
 		if i > 0 {
 			if list = append(list, g.drawOnKey(watched[i-1])); g.rng.IntN(4) == 0 {
 				form, list = asCommand, list[1:]
+			} else if g.rng.IntN(8) == 0 { // a watcher notices a write that is undone
+				list = append(list, pick(g.rng, statement("flushdb"), statement("del", watched[i-1])))
 			}
 		}
 		if call(client, form, list...); g.rng.IntN(5) == 0 {
 			commit(g.rng.IntN(2))
 		}
 	}
-	cw.settleCalls()
+	if cw.settleCalls(); cw.swaps && g.rng.IntN(2) == 0 {
+		call(clients[2], asCommand, statement("swapdb"))
+		cw.settleCalls()
+	}
 	commit(0)
 	commit(1)
 }

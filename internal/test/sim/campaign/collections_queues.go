@@ -59,8 +59,8 @@ func (cw *collectionWorkload) recordTimeout(c *collectionCall, r command.Reply) 
 	}
 }
 
-// producersAndWorkers runs two queues that begin empty, and checks that no wakeup is lost. At the end it
-// unblocks the workers beside a last push.
+// producersAndWorkers runs two queues that begin empty, and checks that no wakeup is lost. One client
+// watches them. At the end it unblocks the workers beside a last push.
 func producersAndWorkers(c *collectionScenario) bool {
 	kind, setUp := c.generator.kind, "del c1; del c2"
 	if kind == "stream" {
@@ -76,11 +76,15 @@ func producersAndWorkers(c *collectionScenario) bool {
 		c.w.SettlePartly(c.rng.IntN(3) * c.rng.IntN(5))
 	}
 	checked := false
+	const watcher = oracle.CollectionClients - 1
 	for range 4 {
-		for _, client := range c.rng.Perm(oracle.CollectionClients) {
+		c.ask(watcher, "watch", c.generator.drawWord("$q"))
+		for _, client := range c.rng.Perm(watcher) {
 			request(client)
 		}
 		checked = c.recordBlockedWorkers() || checked
+		c.call(watcher, asTransaction, statement("type", "c0"))
+		c.w.Settle()
 	}
 	request(0)
 	for _, call := range c.pending {

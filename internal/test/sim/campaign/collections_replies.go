@@ -87,3 +87,22 @@ func (cw *collectionWorkload) recordAnswer(c *collectionCall, r command.Reply) {
 		cw.clients[c.Client].watches = c.history
 	}
 }
+
+// recordChanges records the notifications that a step of a core publishes with the replies to calls.
+func (cw *collectionWorkload) recordChanges(e *step.Effects) {
+	for i := range e.Changes {
+		change := &e.Changes[i]
+		at := slices.IndexFunc(cw.pending, func(c *collectionCall) bool {
+			return change.Before < len(e.Replies) && c.tag == e.Replies[change.Before].Tag
+		})
+		if at < 0 {
+			continue
+		}
+		c, name := cw.pending[at], e.Bytes[change.Key.From:change.Key.To]
+		for n, k := range c.history.keys {
+			if k.DB == change.DB && (change.All || change.Changed() && slices.Equal(k.Name, name)) {
+				c.Unannounced &^= 1 << n
+			}
+		}
+	}
+}

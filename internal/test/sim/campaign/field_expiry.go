@@ -20,7 +20,7 @@ func init() {
 	collectionScenarios = append(collectionScenarios,
 		faultSpec{"field read as expired, then router crash and clock set back", []faultClass{rowClocks, rowDelete}, 1, onCollections(clockSetBackAfterFieldExpiry)},
 		faultSpec{"router crash leaves HPERSIST on one replica, then the field expires", []faultClass{rowRouter, rowPower}, 1, onCollections(unrecordedPersist)},
-		faultSpec{"a field of a watched hash expires", []faultClass{rowClients}, 1, onCollections(watchedFieldExpires)})
+		faultSpec{"a field of a watched hash expires", []faultClass{rowClients}, 2, onCollections(watchedFieldExpires)})
 }
 
 // drawPurgeTimers leaves some runs room for only one timer, so that their purger depends on listings.
@@ -114,6 +114,10 @@ func watchedFieldExpires(c *collectionScenario) bool {
 	awaitExpiry := c.setExpiringField(30)
 	if awaitExpiry == nil {
 		return false
+	}
+	if c.rng.IntN(3) == 0 { // the whole key expires instead
+		c.ask(0, "hdel", expiringKey, "soon")
+		c.ask(0, "pexpire", expiringKey, "30")
 	}
 	c.ask(1, "watch", expiringKey)
 	awaitExpiry()

@@ -185,6 +185,7 @@ func (r *run) configureWorld() {
 	r.w.OnWrite, r.w.OnStep = r.expired.onWrite, func(e *step.Effects) {
 		r.expired.onStep(e)
 		r.size.onStep(e)
+		r.collections.recordChanges(e)
 	}
 	r.w.OnBroken, r.w.OnDiskError = r.onLinkBroken, r.onDiskError
 	r.w.OnApplied, r.w.OnRecord = r.onApplied, r.onRecord

@@ -34,6 +34,10 @@ type CollectionCall struct {
 	NoEffect bool     // the call certainly had no effect
 	Aborted  bool     // the transaction did not run because of WATCH
 	Answers  []string // by statement: see Statement.Answer
+
+	// Unannounced has the keys that the call must not have changed, because no notification came with its
+	// reply. Client caches depend on those.
+	Unannounced KeySet
 }
 
 // Writes reports whether the call can change a key.
@@ -75,6 +79,8 @@ func (c *CollectionCall) String() string {
 		return fmt.Sprintf("%s → aborted [%d-%d]", text, c.Began, c.Ended)
 	case c.Answers == nil:
 		return text
+	case c.Writes() && c.keys()&c.Unannounced != 0:
+		text += fmt.Sprintf(" (keys %#x unannounced)", c.keys()&c.Unannounced)
 	}
 	return fmt.Sprintf("%s → %s [%d-%d]", text, strings.Join(c.Answers, "; "), c.Began, c.Ended)
 }
@@ -374,7 +380,9 @@ func (m *modelState) run(c *searchCall) bool {
 					changed |= 1 << k
 				}
 			}
-			m.touch(s.Keys(), changed)
+			if m.touch(s.Keys(), changed); changed&c.Unannounced != 0 && !c.Unknown {
+				return false
+			}
 		}
 	}
 	return true

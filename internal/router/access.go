@@ -33,30 +33,30 @@ func (c *Config) WarnIfUnprotected(log *zap.Logger) {
 
 // RequiresPassword reports whether the client port is open and clients must authenticate.
 func (r *Router) RequiresPassword() bool {
-	port := r.clients.Load()
+	port := r.front.port.Load()
 	return port != nil && port.RequiresPassword()
 }
 
 // logAccessProblems logs problems with users and settings. Call it once the client port has started.
-func (r *Router) logAccessProblems(port *respserver.Server) {
+func (p *frontend) logAccessProblems(port *respserver.Server) {
 	if port.Open() {
-		r.cfg.WarnIfUnprotected(r.log)
+		p.cfg.WarnIfUnprotected(p.log)
 	}
 	for _, text := range port.NotLoaded() {
-		r.log.Error("a stored user or setting was not loaded", zap.String("why", text))
+		p.log.Error("a stored user or setting was not loaded", zap.String("why", text))
 	}
 	for _, text := range port.BrokenLibraries() {
-		r.log.Error("a stored function library was not loaded", zap.String("why", text))
+		p.log.Error("a stored function library was not loaded", zap.String("why", text))
 	}
 }
 
 // reportAccess adds the problems of the certificate, the users, the settings and the libraries to a report.
-func (r *Router) reportAccess(rep *health.Report) {
-	port := r.clients.Load()
+func (p *frontend) reportAccess(rep *health.Report) {
+	port := p.port.Load()
 	if port == nil {
 		return
 	}
-	switch expired, err := r.certs.Expiry(); {
+	switch expired, err := p.certs.Expiry(); {
 	case expired:
 		rep.Add(health.Problem{
 			Level: health.Failing, Say: "The TLS certificate has expired",
@@ -68,7 +68,7 @@ func (r *Router) reportAccess(rep *health.Report) {
 	reportNotLoaded(rep, "A stored user or setting was not loaded", port.NotLoaded())
 	reportNotLoaded(rep, "A stored function library was not loaded", port.BrokenLibraries())
 	// Only a warning: a firewall, or the port mapping of a container, may keep other hosts out.
-	if addresses := r.cfg.exposedAddresses(); addresses != "" && port.Open() {
+	if addresses := p.cfg.exposedAddresses(); addresses != "" && port.Open() {
 		rep.Warn("No password is set", "Any client that reaches "+addresses+" can read and change all data. "+
 			"Start the router with --requirepass or --protected-mode, unless the network keeps others out.")
 	}
@@ -84,8 +84,8 @@ func reportNotLoaded(rep *health.Report, summary string, reasons []string) {
 
 // CertificateErr implements ops.RouterProbe.
 func (r *Router) CertificateErr() error {
-	if r.clients.Load() == nil { // r.certs is set before the client port
+	if r.front.port.Load() == nil { // r.front.certs is set before the client port
 		return nil
 	}
-	return r.certs.Err()
+	return r.front.certs.Err()
 }

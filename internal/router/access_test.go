@@ -29,11 +29,11 @@ func TestOpenRouterWarnsWithoutChangingVerdict(t *testing.T) {
 		core, logs := observer.New(zap.WarnLevel)
 		c.cfg.Core = config.DefaultRouter().Core
 		r := New(Config{Router: c.cfg, Log: zap.New(core)})
-		port := r.newClientPort(nil, nil)
-		r.clients.Store(port)
-		r.logAccessProblems(port)
+		port := r.front.newClientPort(nil, nil, nil)
+		r.front.port.Store(port)
+		r.front.logAccessProblems(port)
 		rep := health.Report{Verdict: health.Verdict{Level: health.Good}}
-		r.reportAccess(&rep)
+		r.front.reportAccess(&rep)
 		port.TurnOff(t.Context())
 		logged := logs.FilterMessageSnippet("no password").Len()
 		if logged != c.warnings || len(rep.Warnings) != c.warnings || rep.Level != health.Good {
@@ -47,12 +47,12 @@ func TestBrokenLibraryIsReported(t *testing.T) {
 	cfg := testConfig(nil)
 	cfg.Log = zap.New(core)
 	r := New(cfg)
-	port := r.newClientPort(nil, map[string]string{"ljobs": "#!lua name=jobs\nnot Lua"})
+	port := r.front.newClientPort(nil, nil, map[string]string{"ljobs": "#!lua name=jobs\nnot Lua"})
 	defer port.TurnOff(t.Context())
-	r.clients.Store(port)
-	r.logAccessProblems(port)
+	r.front.port.Store(port)
+	r.front.logAccessProblems(port)
 	var rep health.Report
-	r.reportAccess(&rep)
+	r.front.reportAccess(&rep)
 	if logs.FilterMessageSnippet("function library").Len() != 1 || len(rep.Problems) != 1 || !strings.Contains(rep.Problems[0].About, `"jobs"`) {
 		t.Errorf("the log has %v, and the report is %+v", logs.All(), rep)
 	}

@@ -36,7 +36,7 @@ func startBusy(t *testing.T) (*Router, []step.Input) {
 		e.Lanes[0].Buf = append(e.Lanes[0].Buf, in.Value...)
 	}
 	r.mu.Unlock()
-	conn := r.Attach(discard{})
+	conn := r.clients.Attach(discard{})
 	batch := make([]step.Input, 16)
 	for i := range batch {
 		batch[i] = step.Input{Kind: step.InRequest, Conn: conn, Args: command.Args{Value: []byte("value")}}

@@ -8,7 +8,7 @@ func (r *Router) invalidateCachesAfterCrash() {
 	settled := r.mu.suspects && !r.mu.core.Vitals().Suspects
 	r.mu.suspects = r.mu.suspects && !settled
 	r.mu.Unlock()
-	if port := r.clients.Load(); settled && port != nil {
+	if port := r.front.port.Load(); settled && port != nil {
 		port.InvalidateCaches()
 	}
 }

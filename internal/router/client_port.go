@@ -3,56 +3,112 @@ package router
 import (
 	"math"
 	"runtime/debug"
+	"sync/atomic"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
 	"github.com/distributedstorage/ds/internal/command/script"
 	"github.com/distributedstorage/ds/internal/frontend/respserver"
+	"github.com/distributedstorage/ds/internal/frontend/sentinel"
+	"github.com/distributedstorage/ds/internal/router/journal"
+	"github.com/distributedstorage/ds/internal/sys/certs"
 )
 
+// frontend owns the ports for clients, and their certificates.
+type frontend struct {
+	*base
+	engine  respserver.Engine
+	reports infoReports
+	// port is set once it listens. Metrics may read it at any time.
+	port     atomic.Pointer[respserver.Server]
+	certs    *certs.Reloader  // for the TLS port; nil if there is none
+	sentinel *sentinel.Server // nil if there is none, and in a raft group
+}
+
+// open starts serving clients, with the settings, users and code that the journal holds.
+func (p *frontend) open(currentJournal func() *journal.Journal) (err error) {
+	if p.certs, err = Certificates(&p.cfg, p.log); err != nil {
+		return err
+	}
+	changes, err := p.loadChanges(currentJournal())
+	if err != nil {
+		return err
+	}
+	code, err := currentJournal().Code()
+	if err != nil {
+		return err
+	}
+	port := p.newClientPort(currentJournal(), changes, code)
+	port.SetLoading(true) // until a step finds that no request waits
+	if err := port.Start(); err != nil {
+		return err
+	}
+	p.port.Store(port)
+	port.ReplaceCodeStore(currentJournal()) // it may have been reopened meanwhile
+	p.logAccessProblems(port)
+	if p.cfg.Certificates == nil {
+		p.running.Go(func() { p.certs.Watch(p.stopping) })
+	}
+	if p.cfg.Cluster {
+		p.running.Go(func() { p.refuseHiddenKeys(port) })
+	}
+	return p.startSentinel(port)
+}
+
+// Certificates returns the certificates for the TLS client port, or nil if there is no such port.
+func Certificates(cfg *Config, log *zap.Logger) (*certs.Reloader, error) {
+	if cfg.TLSPort == "" {
+		return nil, nil
+	}
+	if cfg.Certificates != nil {
+		return cfg.Certificates, nil
+	}
+	return certs.NewReloader(cfg.TLS, func(err error) { log.Warn("problem with the TLS certificate of the client port", zap.Error(err)) })
+}
+
 // newClientPort builds the RESP server from the router's configuration. It does not listen yet.
-func (r *Router) newClientPort(changes []respserver.Change, code map[string]string) *respserver.Server {
-	cfg, j := respserver.DefaultConfig(r.cfg.Router, r, r.loops), r.currentJournal()
+func (p *frontend) newClientPort(j *journal.Journal, changes []respserver.Change, code map[string]string) *respserver.Server {
+	cfg := respserver.DefaultConfig(p.cfg.Router, p.engine, p.loops)
 	cfg.Code, cfg.CodeStore = code, j
-	cfg.Report, cfg.Observe = r.infoReport, r.observeClient
-	if r.cfg.Wall != nil {
-		cfg.Wall = r.cfg.Wall
+	cfg.Report, cfg.Observe = p.reports.fields, p.observeClient
+	if p.cfg.Wall != nil {
+		cfg.Wall = p.cfg.Wall
 	}
-	if r.certs != nil {
-		cfg.TLS = r.certs.Config()
+	if p.certs != nil {
+		cfg.TLS = p.certs.Config()
 	}
-	if r.cfg.Leadership != nil {
-		cfg.Listener, cfg.TLSListener, cfg.ConfirmLeadership = r.cfg.Leadership.Clients, r.cfg.Leadership.TLSClients, r.cfg.Leadership.ConfirmLeadership
-		cfg.Routers, cfg.TransferLeadership = r.cfg.Leadership.Routers, r.cfg.Leadership.TransferLeadership
-		cfg.Changed, cfg.Change = changes, r.cfg.Leadership.saveChange
-		cfg.Commit = r.cfg.Leadership.Journal.SettingsCommit
+	if p.cfg.Leadership != nil {
+		cfg.Listener, cfg.TLSListener, cfg.ConfirmLeadership = p.cfg.Leadership.Clients, p.cfg.Leadership.TLSClients, p.cfg.Leadership.ConfirmLeadership
+		cfg.Routers, cfg.TransferLeadership = p.cfg.Leadership.Routers, p.cfg.Leadership.TransferLeadership
+		cfg.Changed, cfg.Change = changes, p.cfg.Leadership.saveChange
+		cfg.Commit = p.cfg.Leadership.Journal.SettingsCommit
 		// A router that has left its raft group keeps the group's changes, which may include the password.
-	} else if r.cfg.Alone {
+	} else if p.cfg.Alone {
 		// Persist further changes too, or a later group would revert them.
 		cfg.Changed, cfg.Change = changes, (&Leadership{Journal: j}).saveChange
 	}
-	cfg.Cluster = r.clusterConfig()
-	cfg.Settings.Logging.Level, cfg.LogScript = r.cfg.Log.Level(), r.logScript // package embed brings its own logger
+	cfg.Cluster = p.clusterConfig()
+	cfg.Settings.Logging.Level, cfg.LogScript = p.cfg.Log.Level(), p.logScript // package embed brings its own logger
 	l := &cfg.Limits
-	l.Databases = int(r.cfg.Core.Geometry.Databases)
-	l.MaxKey, l.MaxValue = r.cfg.MaxKey, int(r.cfg.Core.MaxValue)
-	l.Script = r.cfg.Script
+	l.Databases = int(p.cfg.Core.Geometry.Databases)
+	l.MaxKey, l.MaxValue = p.cfg.MaxKey, int(p.cfg.Core.MaxValue)
+	l.Script = p.cfg.Script
 	l.MaxReply = max(l.MaxReply, l.MaxValue+1<<20)
 	// Allow for two values: one that the client is reading and the next.
 	cfg.MaxOutput += l.MaxValue
 	cfg.MaxPubSubBytes += l.MaxValue
 	l.MaxCommand = max(l.MaxCommand, 2*(l.MaxKey+l.MaxValue)) // any key-value pair fits
 	// A transaction needs several times the memory of its request or reply.
-	l.MaxCommand, cfg.LongestReply = max(l.MaxCommand, int(r.cfg.Core.TxnBytes/4)), int(r.cfg.Core.TxnBytes/3)
+	l.MaxCommand, cfg.LongestReply = max(l.MaxCommand, int(p.cfg.Core.TxnBytes/4)), int(p.cfg.Core.TxnBytes/3)
 	l.MaxTransaction = l.MaxCommand
 	if limit := debug.SetMemoryLimit(-1); limit < math.MaxInt64 {
 		cfg.Memory = limit
 	}
 	port := respserver.New(cfg)
-	if allowed := port.Settings().AllowedClients(); allowed < r.cfg.MaxClients {
-		r.log.Warn("the open file limit allows fewer clients than --max-clients: raise it (ulimit -n)",
-			zap.Int("clients", allowed), zap.Int("max-clients", r.cfg.MaxClients))
+	if allowed := port.Settings().AllowedClients(); allowed < p.cfg.MaxClients {
+		p.log.Warn("the open file limit allows fewer clients than --max-clients: raise it (ulimit -n)",
+			zap.Int("clients", allowed), zap.Int("max-clients", p.cfg.MaxClients))
 	}
 	return port
 }
@@ -64,23 +120,23 @@ var scriptLogLevels = [...]zapcore.Level{
 
 // logScript writes the lines of redis.log. Their text is a field, so that all lines of a level share one rate
 // limit, and none can pass for a line of the router.
-func (r *Router) logScript(name string, lines script.Log) {
+func (p *frontend) logScript(name string, lines script.Log) {
 	for _, line := range lines {
-		r.log.Log(scriptLogLevels[line.Level], "a script called redis.log", zap.String("script", name), zap.String("text", line.Text))
+		p.log.Log(scriptLogLevels[line.Level], "a script called redis.log", zap.String("script", name), zap.String("text", line.Text))
 	}
 }
 
 // observeClient logs client connection events, and counts the connections that the port closed. The port
 // counts the other events itself.
-func (r *Router) observeClient(e respserver.Event) {
+func (p *frontend) observeClient(e respserver.Event) {
 	fields := []zap.Field{zap.Uint64("client", uint64(e.Conn)), zap.String("from", e.Addr)}
 	switch {
 	case e.Kind == respserver.EventSuspect:
-		r.log.Warn(e.Reason, fields...)
+		p.log.Warn(e.Reason, fields...)
 	case e.Kind == respserver.EventRejected:
-		r.log.Warn("client connection refused", append(fields, zap.String("reason", e.Reason))...)
+		p.log.Warn("client connection refused", append(fields, zap.String("reason", e.Reason))...)
 	case e.Kind == respserver.EventClosed && e.Reason != "":
-		r.metrics.cutOff.WithLabelValues(e.Reason).Inc()
-		r.log.Info("client connection closed", append(fields, zap.String("reason", e.Reason))...)
+		p.metrics.cutOff.WithLabelValues(e.Reason).Inc()
+		p.log.Info("client connection closed", append(fields, zap.String("reason", e.Reason))...)
 	}
 }

@@ -2,10 +2,16 @@ package router
 
 import (
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/frontend/resp"
 	"github.com/distributedstorage/ds/internal/frontend/respserver"
 )
 
-var _ respserver.Engine = (*Router)(nil)
+// clientTable routes the core's replies to the client connections. Router.mu guards its fields.
+type clientTable struct {
+	*base
+	byID     map[step.ConnID]*client
+	lastConn step.ConnID
+}
 
 // client is the router's state for one client connection. Router.mu guards its mutable fields.
 type client struct {
@@ -17,21 +23,64 @@ type client struct {
 }
 
 // Attach implements respserver.Engine.
-func (r *Router) Attach(to respserver.Replies) step.ConnID {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.mu.lastConn++
-	r.mu.clients[r.mu.lastConn] = &client{id: r.mu.lastConn, replies: to}
-	return r.mu.lastConn
+func (ct *clientTable) Attach(to respserver.Replies) step.ConnID {
+	ct.coreLock.Lock()
+	defer ct.coreLock.Unlock()
+	ct.lastConn++
+	ct.byID[ct.lastConn] = &client{id: ct.lastConn, replies: to}
+	return ct.lastConn
 }
 
 // Detach implements respserver.Engine.
-func (r *Router) Detach(conn step.ConnID) {
-	r.mu.Lock()
-	delete(r.mu.clients, conn)
-	r.mu.Unlock()
-	r.step([]step.Input{{Kind: step.InClientClosed, Conn: conn}})
+func (ct *clientTable) Detach(conn step.ConnID) {
+	ct.coreLock.Lock()
+	delete(ct.byID, conn)
+	ct.coreLock.Unlock()
+	ct.stepCore([]step.Input{{Kind: step.InClientClosed, Conn: conn}})
 }
 
 // Wake implements respserver.Engine.
-func (r *Router) Wake() { r.step(nil) }
+func (ct *clientTable) Wake() { ct.stepCore(nil) }
+
+// queueChangesLocked interleaves key change notifications with replies. A client that caches a key is sent
+// the invalidation before the command that changed the key gets its reply.
+func (ct *clientTable) queueChangesLocked(e *step.Effects, t *deferredWork, port *respserver.Server) {
+	from := 0
+	for i := range e.Changes {
+		if c := &e.Changes[i]; port != nil {
+			ct.queueRepliesLocked(e, t, from, c.Before)
+			from, t.pubsubPort = c.Before, port
+			port.Changed(c, e.Bytes[c.Key.From:c.Key.To])
+		}
+	}
+	ct.queueRepliesLocked(e, t, from, len(e.Replies))
+}
+
+func (ct *clientTable) queueRepliesLocked(e *step.Effects, t *deferredWork, from, to int) {
+	var c *client
+	for i := from; i < to; i++ {
+		reply := &e.Replies[i]
+		if c == nil || c.id != reply.Conn {
+			if c = ct.byID[reply.Conn]; c == nil {
+				ct.Freed(len(reply.Value)) // the client has disconnected
+				if reply.Snapshot != 0 {
+					t.closed = append(t.closed, step.Input{Kind: step.InClientClosed, Conn: reply.Conn})
+				}
+				continue
+			}
+		}
+		if !c.pipeline.deferFlush(t.stepNum, reply) && c.flushedStep != t.stepNum {
+			c.flushedStep = t.stepNum
+			t.clients = append(t.clients, c)
+		}
+		if command := 1 + resp.CommandSeq(reply.Tag); reply.Code == step.ReplyFault && c.lastFailed != command {
+			c.lastFailed = command // count once: a KEYS may fail in a thousand parts
+			t.faults[reply.Fault]++
+		}
+		body := reply.Value
+		if body == nil {
+			body = e.Bytes[reply.Bytes.From:reply.Bytes.To]
+		}
+		c.replies.Reply(reply, body)
+	}
+}

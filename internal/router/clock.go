@@ -25,7 +25,7 @@ func (c *clock) wallMillis(t time.Time) int64 {
 
 // read returns the current time. Go's monotonic clock stops while the machine is suspended; the wall clock
 // does not. Querying the suspend time costs more than a typical step, so read does it only when the offset
-// between the two clocks changes.
+// between the two clocks changes. Call it under Router.mu, so that time never goes backwards between steps.
 func (c *clock) read() step.Now {
 	t := time.Now()
 	now := step.Now{Wall: c.wallMillis(t), Mono: int64(t.Sub(c.origin))}

@@ -58,26 +58,26 @@ func (c *Config) SentinelConfig(plain, tls, own net.Addr, certificates *certs.Re
 
 // startSentinel opens the Sentinel port of a single router. In a raft group the port outlives each
 // leadership, so package failover owns it.
-func (r *Router) startSentinel(clients *respserver.Server) (err error) {
-	if r.cfg.Sentinel == "" || r.cfg.Leadership != nil {
+func (p *frontend) startSentinel(clients *respserver.Server) (err error) {
+	if p.cfg.Sentinel == "" || p.cfg.Leadership != nil {
 		return nil
 	}
-	if r.sentinel, err = sentinel.Listen(r.cfg.Sentinel); err == nil {
-		r.sentinel.Serve(r.cfg.SentinelConfig(clients.Addr(), clients.TLSAddr(), r.sentinel.Addr(), r.certs))
+	if p.sentinel, err = sentinel.Listen(p.cfg.Sentinel); err == nil {
+		p.sentinel.Serve(p.cfg.SentinelConfig(clients.Addr(), clients.TLSAddr(), p.sentinel.Addr(), p.certs))
 	}
 	return err
 }
 
 // SentinelAddr returns the bound address of the Sentinel port, or "". It is valid after Start.
-func (r *Router) SentinelAddr() string { return addrString(r.sentinel.Addr()) }
+func (r *Router) SentinelAddr() string { return addrString(r.front.sentinel.Addr()) }
 
 // clusterConfig returns the client port's configuration for --cluster, or nil.
-func (r *Router) clusterConfig() *respserver.Cluster {
-	if !r.cfg.Cluster {
+func (p *frontend) clusterConfig() *respserver.Cluster {
+	if !p.cfg.Cluster {
 		return nil
 	}
-	c := &respserver.Cluster{Routers: func(plain, tls net.Addr) []topology.Router { return r.cfg.announcedRouters(plain, tls, nil) }}
-	if l := r.cfg.Leadership; l != nil {
+	c := &respserver.Cluster{Routers: func(plain, tls net.Addr) []topology.Router { return p.cfg.announcedRouters(plain, tls, nil) }}
+	if l := p.cfg.Leadership; l != nil {
 		c.Self, c.Epoch = l.Number, l.Epoch
 	}
 	return c
@@ -88,19 +88,17 @@ const hiddenKeysRetry = time.Second
 
 // refuseHiddenKeys fails the router if --cluster would hide keys. Only the servers know the keys, and the
 // router must serve without them, so the check runs in the background.
-func (r *Router) refuseHiddenKeys(port *respserver.Server) {
+func (p *frontend) refuseHiddenKeys(port *respserver.Server) {
 	for {
 		db, keys, err := port.FindHiddenKeys(context.Background()) // it ends when the port stops
 		if keys > 0 {
-			r.fail(fmt.Errorf("--cluster allows only database 0, but database %d has %s: start without --cluster, "+
+			p.fatal.set(fmt.Errorf("--cluster allows only database 0, but database %d has %s: start without --cluster, "+
 				"and move or delete the keys of the other databases", db, health.Count(keys, "key")))
 		}
 		if err == nil {
 			return
 		}
-		select {
-		case <-time.After(hiddenKeysRetry):
-		case <-r.stopping:
+		if !p.sleep(hiddenKeysRetry) {
 			return
 		}
 	}

@@ -15,7 +15,6 @@ const diskCheckInterval = time.Second
 
 // watchDiskSpace periodically reports the journal's remaining capacity to the core, until the router stops.
 func (r *Router) watchDiskSpace() {
-	defer r.running.Done()
 	ticker := time.NewTicker(diskCheckInterval)
 	defer ticker.Stop()
 	for {
@@ -30,33 +29,49 @@ func (r *Router) watchDiskSpace() {
 
 func (r *Router) checkDiskSpace() {
 	r.mu.Lock()
-	j, broken := r.mu.journal, r.mu.journalErr != nil
+	j, broken := r.mu.journal, r.recovery.failure != nil
 	r.mu.Unlock()
 	if broken {
 		return
 	}
-	r.warnSlowSync(j.SyncDuration()) // also reports a sync that never returns
-	capacity := r.journalCapacity(j)
+	r.disk.warnSlowSync(j.SyncDuration()) // also reports a sync that never returns
+	capacity := r.disk.journalCapacity(j)
 	r.stepFrom(j, []step.Input{{Kind: step.InJournalSpace, Args: command.Args{N: capacity}}})
-	r.logDiskFull(capacity)
+	r.disk.logDiskFull(capacity)
+}
+
+// diskMonitor measures the journal's disk, and logs its problems.
+type diskMonitor struct {
+	*base
+	full bool // the core was notified that the disk is nearly full; guarded by Router.mu
 }
 
 // journalCapacity returns how many more bytes of rows the journal can store. Each router of a raft group
 // stores all rows, so there the smallest disk counts.
-func (r *Router) journalCapacity(j *journal.Journal) int64 {
-	if r.cfg.Leadership != nil {
-		return r.cfg.Leadership.Capacity()
+func (d *diskMonitor) journalCapacity(j *journal.Journal) int64 {
+	if d.cfg.Leadership != nil {
+		return d.cfg.Leadership.Capacity()
 	}
 	return j.CheckCapacity()
 }
 
 // logDiskFull logs when the journal's disk becomes full, and when it has free space again.
-func (r *Router) logDiskFull(capacity int64) {
-	r.mu.Lock()
-	was := r.mu.diskFull
-	r.mu.diskFull = capacity == 0
-	r.mu.Unlock()
+func (d *diskMonitor) logDiskFull(capacity int64) {
+	d.coreLock.Lock()
+	was := d.full
+	d.full = capacity == 0
+	d.coreLock.Unlock()
 	if was != (capacity == 0) {
-		r.log.Warn("the journal's disk became full or has free space again", zap.Bool("full", capacity == 0), zap.String("data", r.cfg.Data))
+		d.log.Warn("the journal's disk became full or has free space again", zap.Bool("full", capacity == 0), zap.String("data", d.cfg.Data))
+	}
+}
+
+// slowSync is the sync duration that triggers a warning, as on servers.
+const slowSync = 500 * time.Millisecond
+
+// warnSlowSync logs a slow sync, which delays every write that waits for the journal.
+func (d *diskMonitor) warnSlowSync(sync time.Duration) {
+	if sync >= slowSync {
+		d.log.Warn("the journal's disk is slow", zap.Duration("sync", sync), zap.String("data", d.cfg.Data))
 	}
 }

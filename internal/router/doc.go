@@ -4,4 +4,7 @@
 // the core. A goroutine with inputs locks it once per batch and steps the core. Before unlocking, it queues
 // the effects in the link outboxes, the journal and the client connections, so each connection sees them in
 // the order in which they were decided. Socket writes happen after the lock is released.
+//
+// Router starts, steps and stops the core, and reports its health. Parts with their own state do the rest,
+// chiefly serverPort (links), frontend (ports for clients), clientTable (replies) and journalRecovery.
 package router

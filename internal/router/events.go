@@ -3,6 +3,7 @@ package router
 import (
 	"fmt"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -94,23 +95,30 @@ var eventSpecs = [...]eventSpec{
 	step.EventRevivedDeleted:     {"revived_collections", "Deleted or renamed collections that returned after the loss of a disk, and were deleted again.", zap.WarnLevel, "a deleted or renamed collection returned after the loss of a disk, and was deleted again", nil},
 }
 
+// eventObserver handles the core's events.
+type eventObserver struct {
+	*base
+	history   history
+	resumedAt atomic.Pointer[time.Time] // see PausedWithin
+}
+
 // observe turns a core event into a metric, a log line and an entry on the ops page. No other code does.
-func (r *Router) observe(e *step.Event) {
-	r.metrics.events[e.Kind].Inc()
-	if r.cfg.Leadership != nil && e.Kind == step.EventFenced && sessions.Fenced(e.N) == sessions.FencedReplaced {
-		r.fail(ErrReplaced)
+func (o *eventObserver) observe(e *step.Event) {
+	o.metrics.events[e.Kind].Inc()
+	if o.cfg.Leadership != nil && e.Kind == step.EventFenced && sessions.Fenced(e.N) == sessions.FencedReplaced {
+		o.fatal.set(ErrReplaced)
 	}
 	if (e.Kind == step.EventLateCorrection || e.Kind == step.EventEarlyCorrection || e.Kind == step.EventFilled) && e.N > 0 {
-		r.metrics.repaired.WithLabelValues(strconv.Itoa(int(e.Server))).Add(float64(e.N))
+		o.metrics.repaired.WithLabelValues(strconv.Itoa(int(e.Server))).Add(float64(e.N))
 	}
-	if e.Kind == step.EventPause && e.N >= r.cfg.Core.AwayMillis/2 {
-		r.resumedAt.Store(new(time.Now()))
+	if e.Kind == step.EventPause && e.N >= o.cfg.Core.AwayMillis/2 {
+		o.resumedAt.Store(new(time.Now()))
 	}
 	spec := &eventSpecs[e.Kind]
 	if spec.level >= zap.InfoLevel {
-		r.history.recordEvent(r.clock.wallMillis(time.Now()), e)
+		o.history.recordEvent(o.clock.wallMillis(time.Now()), e)
 	}
-	entry := r.log.Check(spec.level, spec.message)
+	entry := o.log.Check(spec.level, spec.message)
 	if entry == nil {
 		return
 	}

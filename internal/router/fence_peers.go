@@ -21,10 +21,7 @@ const fenceInterval = 250 * time.Millisecond
 // until the router stops. The two still form a majority if they come back, and would acknowledge writes
 // that never reach a server. Servers that have a session here do not dial them, so this router has to.
 func (r *Router) fenceFormerPeers() {
-	r.mu.Lock()
-	j := r.mu.journal
-	r.mu.Unlock()
-	peers, err := j.Peers()
+	peers, err := r.currentJournal().Peers()
 	if err != nil || peers.Left == nil {
 		r.log.Warn("the addresses of the other routers are unknown, so they can't be fenced: empty their data directories before they start again", zap.Error(err))
 		return
@@ -35,9 +32,7 @@ func (r *Router) fenceFormerPeers() {
 	defer cancel()
 	// Without a server this router may be the stale one, and must not stop a group that still serves.
 	for !r.hasServer(ctx) {
-		select {
-		case <-time.After(fenceInterval):
-		case <-r.stopping:
+		if !r.sleep(fenceInterval) {
 			return
 		}
 	}

@@ -12,35 +12,33 @@ import (
 
 // startHandshake starts authenticating a new connection to the server port. At the limit it closes the
 // oldest unauthenticated connection; otherwise idle connections could lock servers out.
-func (r *Router) startHandshake(conn net.Conn) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.mu.stopped {
+func (p *serverPort) startHandshake(conn net.Conn) {
+	p.coreLock.Lock()
+	defer p.coreLock.Unlock()
+	if p.stopped {
 		conn.Close()
 		return
 	}
-	if len(r.mu.handshaking) == maxLinks {
-		r.mu.handshaking[0].Close()
-		r.mu.handshaking = slices.Delete(r.mu.handshaking, 0, 1)
+	if len(p.handshaking) == maxLinks {
+		p.handshaking[0].Close()
+		p.handshaking = slices.Delete(p.handshaking, 0, 1)
 	}
-	r.mu.handshaking = append(r.mu.handshaking, conn)
-	r.running.Add(1)
-	go r.runHandshake(conn)
+	p.handshaking = append(p.handshaking, conn)
+	p.running.Go(func() { p.runHandshake(conn) })
 }
 
 // runHandshake authenticates conn and registers it as a link. The core never sees unauthenticated
 // connections.
-func (r *Router) runHandshake(conn net.Conn) {
-	defer r.running.Done()
-	open, err := authenticateServer(conn, r.secret)
-	r.mu.Lock()
-	if i := slices.Index(r.mu.handshaking, conn); i >= 0 {
-		r.mu.handshaking = slices.Delete(r.mu.handshaking, i, i+1)
+func (p *serverPort) runHandshake(conn net.Conn) {
+	open, err := authenticateServer(conn, p.secret)
+	p.coreLock.Lock()
+	if i := slices.Index(p.handshaking, conn); i >= 0 {
+		p.handshaking = slices.Delete(p.handshaking, i, i+1)
 	}
-	r.mu.Unlock()
+	p.coreLock.Unlock()
 	if err != nil {
-		r.rejectUnauthenticated(conn, err)
-	} else if !r.addLink(open) {
+		p.rejectUnauthenticated(conn, err)
+	} else if !p.addLink(open) {
 		open.Close()
 	}
 }
@@ -50,22 +48,22 @@ func authenticateServer(conn net.Conn, secret []byte) (net.Conn, error) {
 	return link.Accept(conn, link.Router, secret, authTimeout)
 }
 
-func (r *Router) rejectUnauthenticated(conn net.Conn, err error) {
+func (p *serverPort) rejectUnauthenticated(conn net.Conn, err error) {
 	defer conn.Close()
-	r.metrics.failedHandshakes.Inc()
+	p.metrics.failedHandshakes.Inc()
 	message := "handshake failed on the server port"
 	if errors.Is(err, link.ErrSecret) {
 		message = "rejected a server that does not know the secret: if it is yours, give it this router's --secret-file"
 	}
-	r.log.Warn(message, zap.Stringer("from", conn.RemoteAddr()), zap.NamedError("cause", err))
+	p.log.Warn(message, zap.Stringer("from", conn.RemoteAddr()), zap.NamedError("cause", err))
 }
 
 // abortHandshakes closes all unauthenticated connections. Call it after stopCore, when no new handshake can
 // start.
-func (r *Router) abortHandshakes() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, conn := range r.mu.handshaking {
+func (p *serverPort) abortHandshakes() {
+	p.coreLock.Lock()
+	defer p.coreLock.Unlock()
+	for _, conn := range p.handshaking {
 		conn.Close()
 	}
 }

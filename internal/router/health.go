@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/ops"
 	"github.com/distributedstorage/ds/internal/ops/health"
 	"github.com/distributedstorage/ds/internal/sys/build"
@@ -41,18 +40,16 @@ func (r *Router) healthFacts() *health.Facts {
 }
 
 func (r *Router) currentError() error {
-	select {
-	case <-r.failed:
-		return r.failure
-	default:
+	if r.fatal.isSet() {
+		return r.fatal.cause
 	}
-	return cmp.Or(r.opening.Err(), r.journalErr())
+	return cmp.Or(r.opening.Err(), r.recovery.journalErr())
 }
 
 // Report implements ops.Reporter.
 func (r *Router) Report(ctx context.Context, withHistory bool) health.Report {
 	// The probe comes first, since everything else would hang on a stuck core.
-	if err := r.Answers(ctx); err != nil && r.isServing() && !r.hasFailed() {
+	if err := r.Answers(ctx); err != nil && isClosed(r.serving) && !r.fatal.isSet() {
 		rep := health.Report{Version: build.Release, Now: r.clock.wallMillis(time.Now()), Routers: r.describeSelf()}
 		rep.Add(health.Problem{Level: health.Failing, Say: "Clients get no replies", About: err.Error()})
 		return rep
@@ -67,19 +64,19 @@ func (r *Router) Report(ctx context.Context, withHistory bool) health.Report {
 	if r.cfg.Leadership != nil {
 		f.RoutersAway, f.RoutersBehind = r.cfg.Leadership.routersInState("away"), r.cfg.Leadership.routersInState("behind")
 	}
-	rep := health.Report{Verdict: health.Evaluate(f), Version: build.Release, Now: f.Now, Servers: r.describeServers(f.Servers)}
+	rep := health.Report{Verdict: health.Evaluate(f), Version: build.Release, Now: f.Now, Servers: r.servers.describeServers(f.Servers)}
 	rep.Routers = r.describeSelf()
 	rep.SetRebalancing(&f.Resizing)
 	// Problems that Facts does not cover are added here, with rep.Add.
-	r.reportAccess(&rep)
+	r.front.reportAccess(&rep)
 	if scrub, err := r.Scrub(ctx); err == nil {
 		rep.AddScrub(&scrub)
 	}
-	if port := r.clients.Load(); port != nil {
+	if port := r.front.port.Load(); port != nil {
 		s := port.Stats()
 		rep.Keys, rep.Up = s.Keys, f.Now/1000-s.Started
 		rep.Bytes, rep.Limit, rep.Backup = &s.Held, s.Limit, new(min(s.Backup, math.MaxInt64/1000)*1000)
-		r.history.sample(f.Now, port.Stats)
+		r.events.history.sample(f.Now, port.Stats)
 	}
 	if f.Fault == nil { // otherwise the core was not asked
 		var parts strings.Builder
@@ -88,7 +85,7 @@ func (r *Router) Report(ctx context.Context, withHistory bool) health.Report {
 		}
 		rep.Partitions = parts.String()
 	}
-	r.history.fillReport(&rep, withHistory)
+	r.events.history.fillReport(&rep, withHistory)
 	return rep
 }
 
@@ -99,7 +96,7 @@ func (r *Router) describeSelf() []health.Router {
 	}
 	self := health.Router{State: "leads", Zone: r.cfg.Zone}
 	self.Version, self.Up = build.Release, new(int64(time.Since(r.clock.origin).Seconds()))
-	if r.clients.Load() != nil {
+	if r.front.port.Load() != nil {
 		self.Address = withHostName(cmp.Or(r.ClientsAddr(), r.TLSAddr()))
 	}
 	return []health.Router{self}
@@ -112,30 +109,4 @@ func withHostName(addr string) string {
 		return net.JoinHostPort(name, port)
 	}
 	return addr
-}
-
-func (r *Router) describeServers(list []status.ServerStatus) (shown []health.Server) {
-	for i := range list {
-		s := &list[i]
-		g := health.Server{Number: int(s.Number), State: strings.ReplaceAll(s.State.String(), "-", " "), Since: s.Since, Owed: int64(s.Owed)}
-		if s.Zone != "" {
-			g.Zone = &s.Zone
-		}
-		if s.Spare {
-			g.State = "spare"
-		}
-		if s.Slow {
-			g.State = "slow"
-		}
-		if s.Room != 0 {
-			g.State = "full"
-		}
-		if s.State != status.Away {
-			keys, memory, disk := int64(s.Keys), int64(s.Memory)/10, int64(s.Disk)/10
-			g.Keys, g.Memory, g.Disk = &keys, &memory, &disk
-		}
-		r.serverDetails[s.Number].Load().fill(&g, s.State != status.Away)
-		shown = append(shown, g)
-	}
-	return shown
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/distributedstorage/ds/internal/frontend/resp"
+	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
 // infoReports serves the health report on the client port, as INFO REPORT, so that dsctl status needs no
@@ -14,20 +15,21 @@ import (
 // probe. So each call returns the latest finished report and starts the next one in the background. The
 // client repeats the call until report_number reaches the first call's report_next.
 type infoReports struct {
+	report func(ctx context.Context, withHistory bool) health.Report
+
 	sync.Mutex
 	started, finished int64  // numbers of reports; one is built at a time
 	latest            string // JSON of report number finished
 }
 
-// infoReport returns the fields of INFO REPORT.
-func (r *Router) infoReport() []resp.Setting {
-	p := &r.infoReports
+// fields returns the fields of INFO REPORT.
+func (p *infoReports) fields() []resp.Setting {
 	p.Lock()
 	defer p.Unlock()
 	next := p.started + 1
 	if p.started == p.finished {
 		p.started++
-		go r.buildInfoReport() // ends within the timeouts of Report
+		go p.buildReport() // ends within the timeouts of Report
 	}
 	return []resp.Setting{
 		{Name: "report_next", Value: strconv.FormatInt(next, 10)},
@@ -36,13 +38,8 @@ func (r *Router) infoReport() []resp.Setting {
 	}
 }
 
-func (r *Router) buildInfoReport() {
-	report := r.Report
-	if l := r.cfg.Leadership; l != nil && l.Report != nil {
-		report = l.Report
-	}
-	text, _ := json.Marshal(report(context.Background(), false)) // all its types can be marshaled
-	p := &r.infoReports
+func (p *infoReports) buildReport() {
+	text, _ := json.Marshal(p.report(context.Background(), false)) // all its types can be marshaled
 	p.Lock()
 	defer p.Unlock()
 	p.finished, p.latest = p.started, string(text)

@@ -3,6 +3,7 @@ package router
 import (
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -18,66 +19,75 @@ const (
 	maxReopenDelay = 5 * time.Second
 )
 
+// journalRecovery reopens a failed journal.
+type journalRecovery struct {
+	*base
+	loadCore    func(*journal.Journal) (core, error)
+	replaceCore func(core, *journal.Journal)
+	reopening   sync.WaitGroup // tracks reopenJournal
+	failure     error          // of the journal, while it is being reopened; guarded by Router.mu
+}
+
 // handleJournalFailure lets the core serve the requests that need no journal, and reopens the journal in
 // the background. A router that has never served fails instead, and Start returns the error.
 func (r *Router) handleJournalFailure(j *journal.Journal, err error) {
 	r.stepFrom(j, []step.Input{{Kind: step.InJournalFailed}})
 	if r.cfg.Leadership != nil {
 		// Another router takes over at once, and a restart recovers the state on disk.
-		r.fail(err)
+		r.fatal.set(err)
 		return
 	}
 	r.mu.Lock()
 	served := r.mu.serving
 	recoverable := served && r.canStepLocked() && r.mu.journal == j
 	if recoverable {
-		r.mu.journalErr = err
-		r.recovering.Add(1)
+		r.recovery.failure = err
+		r.recovery.reopening.Add(1)
 	}
 	r.mu.Unlock()
 	switch {
 	case recoverable:
 		r.log.Error("the journal failed: writes are refused until it is reopened", zap.Error(err))
-		go r.reopenJournal(j)
+		go r.recovery.reopenJournal(j)
 	case !served:
-		r.fail(err)
+		r.fatal.set(err)
 	}
 }
 
 // reopenJournal retries opening the journal with exponential backoff, then installs a new core.
-func (r *Router) reopenJournal(failed *journal.Journal) {
-	defer r.recovering.Done()
+func (rec *journalRecovery) reopenJournal(failed *journal.Journal) {
+	defer rec.reopening.Done()
 	began := time.Now()
 	for delay := minReopenDelay; ; delay = min(2*delay, maxReopenDelay) {
-		core, next, err := r.tryReopen(failed)
+		core, next, err := rec.tryReopen(failed)
 		if err == nil {
-			r.replaceCore(core, next)
-			r.log.Info("the journal was reopened", zap.Duration("after", time.Since(began)))
+			rec.replaceCore(core, next)
+			rec.log.Info("the journal was reopened", zap.Duration("after", time.Since(began)))
 			return
 		}
 		if errors.Is(err, journal.ErrReopenLimit) {
-			r.fail(err)
+			rec.fatal.set(err)
 			return
 		}
 		failed = next
-		r.log.Warn("reopening the journal failed; will retry", zap.Error(err))
-		r.setJournalErr(err)
-		select {
-		case <-r.stopping:
+		rec.log.Warn("reopening the journal failed; will retry", zap.Error(err))
+		rec.coreLock.Lock()
+		rec.failure = err
+		rec.coreLock.Unlock()
+		if !rec.sleep(delay) {
 			return
-		case <-time.After(delay):
 		}
 	}
 }
 
 // tryReopen returns the reopened journal and a core restored from it. On error it returns the journal that
 // failed last, for the next attempt.
-func (r *Router) tryReopen(failed *journal.Journal) (core, *journal.Journal, error) {
+func (rec *journalRecovery) tryReopen(failed *journal.Journal) (core, *journal.Journal, error) {
 	j, err := failed.Reopen()
 	if err != nil {
 		return nil, failed, err
 	}
-	core, err := r.loadCore(j)
+	core, err := rec.loadCore(j)
 	if err != nil {
 		j.CloseUnstarted(err)
 		return nil, j, err
@@ -96,17 +106,17 @@ func (r *Router) replaceCore(next core, j *journal.Journal) {
 		return
 	}
 	r.mu.effects.Reset()
-	next.Inherit(r.mu.core.Retire(r.now(), &r.mu.effects))
+	next.Inherit(r.mu.core.Retire(r.clock.read(), &r.mu.effects))
 	r.applyEffectsLocked(replies)
-	for _, l := range r.mu.links {
+	for _, l := range r.servers.links {
 		replies.closes = append(replies.closes, linkClose{link: l, reason: "the router is restarting from its reopened journal"})
 	}
-	r.mu.core, r.mu.journal, r.mu.journalErr = next, j, nil
+	r.mu.core, r.mu.journal, r.recovery.failure = next, j, nil
 	r.mu.effects.Reset()
 	r.startCoreLocked(next)
 	r.applyEffectsLocked(start)
 	r.mu.Unlock()
-	if port := r.clients.Load(); port != nil {
+	if port := r.front.port.Load(); port != nil {
 		port.ReplaceCodeStore(j)
 	}
 	r.startJournal(j)
@@ -116,9 +126,9 @@ func (r *Router) replaceCore(next core, j *journal.Journal) {
 
 // awaitRecovery waits for reopenJournal to return. It returns false on timeout, which means that the disk
 // hangs.
-func (r *Router) awaitRecovery() bool {
+func (rec *journalRecovery) awaitRecovery() bool {
 	ended := make(chan struct{})
-	go func() { r.recovering.Wait(); close(ended) }()
+	go func() { rec.reopening.Wait(); close(ended) }()
 	select {
 	case <-ended:
 		return true
@@ -133,28 +143,12 @@ func (r *Router) currentJournal() *journal.Journal {
 	return r.mu.journal
 }
 
-func (r *Router) setJournalErr(err error) {
-	r.mu.Lock()
-	r.mu.journalErr = err
-	r.mu.Unlock()
-}
-
 // journalErr returns why the journal accepts no writes, or nil while it works.
-func (r *Router) journalErr() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.mu.journalErr == nil {
+func (rec *journalRecovery) journalErr() error {
+	rec.coreLock.Lock()
+	defer rec.coreLock.Unlock()
+	if rec.failure == nil {
 		return nil
 	}
-	return fmt.Errorf("the journal failed and will be reopened when its disk recovers; reads that do not need it are served, writes get BUSY: %w", r.mu.journalErr)
-}
-
-// fail records a fatal error: the router can no longer guarantee durability. The process should exit, so
-// that a restart recovers the true state on disk.
-func (r *Router) fail(err error) {
-	r.failOnce.Do(func() {
-		r.log.Error("the router is stopping after a fatal error", zap.Error(err))
-		r.failure = err
-		close(r.failed)
-	})
+	return fmt.Errorf("the journal failed and will be reopened when its disk recovers; reads that do not need it are served, writes get BUSY: %w", rec.failure)
 }

@@ -108,7 +108,7 @@ func TestJournalFailsAndIsOpenedAgain(t *testing.T) {
 		do(t, w, command.Set, key, "acknowledged", "OK")
 	}
 	d.broken.Store(true)
-	await(t, "the failure to be recorded", func() bool { return r.journalErr() != nil })
+	await(t, "the failure to be recorded", func() bool { return r.recovery.journalErr() != nil })
 	wantText(t, r.Healthy(), "the disk is gone", "BUSY", "reopened")
 	do(t, w, command.Get, "k", "", "v")
 	reply, _ := w.do(t, step.Input{Cmd: command.Set, Key: []byte("k"), Args: command.Args{Value: []byte("refused")}})
@@ -127,7 +127,7 @@ func TestJournalFailsAndIsOpenedAgain(t *testing.T) {
 	await(t, "the recovery", func() bool {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		return r.mu.journalErr == nil && r.mu.core.Serving()
+		return r.recovery.failure == nil && r.mu.core.Serving()
 	})
 	if r.mu.core == core(epoch) {
 		t.Fatal("the failed core was not replaced")

@@ -1,10 +1,6 @@
 package router
 
 import (
-	"time"
-
-	"go.uber.org/zap"
-
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/router/journal"
 )
@@ -36,7 +32,7 @@ func (p *journalReporter) report(report *journal.Report) {
 	if report.Synced != 0 {
 		p.r.metrics.syncs.Observe(report.Took.Seconds())
 		p.r.metrics.synced.Inc()
-		p.r.warnSlowSync(report.Took)
+		p.r.disk.warnSlowSync(report.Took)
 		batch = append(batch, step.Input{Kind: step.InJournalSynced, Seq: report.Synced})
 	}
 	for i := range report.Rows {
@@ -46,14 +42,4 @@ func (p *journalReporter) report(report *journal.Report) {
 	p.r.stepFrom(p.journal, batch)
 	clear(batch)
 	p.batch = batch
-}
-
-// slowSync is the sync duration that triggers a warning, as on servers.
-const slowSync = 500 * time.Millisecond
-
-// warnSlowSync logs a slow sync, which delays every write that waits for the journal.
-func (r *Router) warnSlowSync(sync time.Duration) {
-	if sync >= slowSync {
-		r.log.Warn("the journal's disk is slow", zap.Duration("sync", sync), zap.String("data", r.cfg.Data))
-	}
 }

@@ -22,10 +22,10 @@ type largeValueEvents struct {
 
 // Freed implements respserver.Engine. Unless an operation waits for memory, the core learns of it with the
 // next tick, which saves a wake-up and a step for each reply.
-func (r *Router) Freed(bytes int) {
+func (ct *clientTable) Freed(bytes int) {
 	if bytes > 0 {
-		if r.large.freed.Add(int64(bytes)); r.large.awaited.Load() {
-			r.large.signal()
+		if ct.large.freed.Add(int64(bytes)); ct.large.awaited.Load() {
+			ct.large.signal()
 		}
 	}
 }
@@ -40,10 +40,11 @@ func (n *largeValueEvents) setAwaited(awaited bool) {
 	}
 }
 
-// recordLeft records that a frame has left a link's outbox. kind says whether it was sent or withdrawn.
-func (n *largeValueEvents) recordLeft(kind step.InputKind, link step.LinkID, requestID uint64) {
+// recordLeft records that a large frame has left a link's outbox. kind says whether it was sent or withdrawn.
+func (n *largeValueEvents) recordLeft(kind step.InputKind, l *serverLink, requestID uint64) {
+	l.large.Add(-1)
 	n.mu.Lock()
-	n.mu.left = append(n.mu.left, step.Input{Kind: kind, Link: link, Tag: requestID})
+	n.mu.left = append(n.mu.left, step.Input{Kind: kind, Link: l.id, Tag: requestID})
 	n.mu.Unlock()
 	n.signal()
 }
@@ -67,18 +68,12 @@ func (n *largeValueEvents) drainTo(batch []step.Input) []step.Input {
 	return batch
 }
 
-// largeFrameLeft records that a large frame was sent or withdrawn from a link.
-func (r *Router) largeFrameLeft(kind step.InputKind, l *serverLink, requestID uint64) {
-	l.large.Add(-1)
-	r.large.recordLeft(kind, l.id, requestID)
-}
-
 // appendLinkProgress appends an input for each link that has sent or received part of a large frame since
 // the last tick.
-func (r *Router) appendLinkProgress(batch []step.Input) []step.Input {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, l := range r.mu.links {
+func (p *serverPort) appendLinkProgress(batch []step.Input) []step.Input {
+	p.coreLock.Lock()
+	defer p.coreLock.Unlock()
+	for _, l := range p.links {
 		direction, taken, chunks := int64(0), l.out.Written(), l.in.Chunks()
 		if l.large.Load() > 0 && taken != l.written {
 			direction |= step.ProgressOut

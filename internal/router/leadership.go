@@ -51,7 +51,7 @@ func (r *Router) nextEpoch(j *journal.Journal) (uint64, error) {
 // startTime returns the time at which a core starts. In a raft group, the wall clock continues from the
 // previous leader's.
 func (r *Router) startTime() step.Now {
-	now := r.now()
+	now := r.clock.read()
 	if r.cfg.Leadership != nil {
 		if wall := r.cfg.Leadership.Journal.Wall(); wall != 0 {
 			now.Wall = wall
@@ -62,11 +62,11 @@ func (r *Router) startTime() step.Now {
 
 // loadChanges returns the changes that clients have made with CONFIG SET and ACL on the routers of a group.
 // A router must not serve without them, since they may hold its password.
-func (r *Router) loadChanges() (list []respserver.Change, _ error) {
-	if r.cfg.Leadership == nil && !r.cfg.Alone {
+func (p *frontend) loadChanges(j *journal.Journal) (list []respserver.Change, _ error) {
+	if p.cfg.Leadership == nil && !p.cfg.Alone {
 		return nil, nil
 	}
-	settings, err := r.currentJournal().Settings()
+	settings, err := j.Settings()
 	for name, value := range settings {
 		from, to, _ := strings.Cut(value, "\x00")
 		list = append(list, respserver.Change{Name: name, From: from, To: to})

@@ -2,7 +2,10 @@ package router
 
 import (
 	"errors"
+	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -32,10 +35,24 @@ const (
 	acceptRetryDelay = 50 * time.Millisecond
 )
 
+// serverPort accepts servers, and owns their connections.
+type serverPort struct {
+	*base
+	listener net.Listener
+	// details belongs to each server's latest session; nil if it has had none with this router.
+	details [placement.MaxServers]atomic.Pointer[serverDetails]
+
+	// Router.mu guards these.
+	links       map[step.LinkID]*serverLink
+	handshaking []net.Conn // unauthenticated connections, oldest first
+	lastLink    step.LinkID
+	stopped     bool // the core has stopped, so new connections are closed
+}
+
 // serverLink is an authenticated connection from a server, with or without a session. An event loop serves
 // it.
 type serverLink struct {
-	r           *Router
+	port        *serverPort
 	id          step.LinkID
 	in          *link.Reader
 	out         *link.Outbox
@@ -55,51 +72,67 @@ type serverLink struct {
 	helloTimer *time.Timer
 }
 
+// open starts accepting servers.
+func (p *serverPort) open() (err error) {
+	if p.cfg.Leadership != nil {
+		p.listener = p.cfg.Leadership.Servers
+	} else if p.listener, err = Listen(p.cfg.Servers); err != nil {
+		return err
+	}
+	p.running.Go(p.acceptServers)
+	return nil
+}
+
+// Listen opens the port for servers.
+func Listen(address string) (net.Listener, error) {
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		return nil, fmt.Errorf("the server port can't be opened: %w; choose another --servers", err)
+	}
+	return l, nil
+}
+
 // acceptServers runs until the listener is closed.
-func (r *Router) acceptServers(l net.Listener) {
-	defer r.running.Done()
+func (p *serverPort) acceptServers() {
 	for {
-		conn, err := l.Accept()
+		conn, err := p.listener.Accept()
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
 		if err != nil {
-			r.log.Warn("accepting a server connection failed", zap.Error(err))
-			select {
-			case <-r.stopping:
-			case <-time.After(acceptRetryDelay):
-			}
+			p.log.Warn("accepting a server connection failed", zap.Error(err))
+			p.sleep(acceptRetryDelay)
 			continue
 		}
-		r.startHandshake(conn)
+		p.startHandshake(conn)
 	}
 }
 
 // addLink starts serving a link. It returns false if there are too many or the router is stopping.
-func (r *Router) addLink(conn net.Conn) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.mu.stopped {
+func (p *serverPort) addLink(conn net.Conn) bool {
+	p.coreLock.Lock()
+	defer p.coreLock.Unlock()
+	if p.stopped {
 		return false
 	}
-	if len(r.mu.links) >= maxLinks {
-		r.log.Warn("server connection refused: too many connections have no session", zap.Int("connections", maxLinks))
+	if len(p.links) >= maxLinks {
+		p.log.Warn("server connection refused: too many connections have no session", zap.Int("connections", maxLinks))
 		return false
 	}
-	socket, err := r.loops[0].Register(conn)
+	socket, err := p.loops[0].Register(conn)
 	if err != nil {
-		r.log.Warn("adding a server connection to the event loop failed", zap.Error(err))
+		p.log.Warn("adding a server connection to the event loop failed", zap.Error(err))
 		return false
 	}
-	r.mu.lastLink++
-	l := &serverLink{r: r, id: r.mu.lastLink, in: link.NewReader(socket), out: link.NewOutbox(socket, nil)}
+	p.lastLink++
+	l := &serverLink{port: p, id: p.lastLink, in: link.NewReader(socket), out: link.NewOutbox(socket, nil)}
 	l.details = &serverDetails{host: hostOf(conn.RemoteAddr())}
 	l.out.SetMaxIdleBuffer(maxIdleOutbox)
-	l.out.OnLargeSent(func(requestID uint64) { r.largeFrameLeft(step.InLargeSent, l, requestID) })
-	l.log = r.log.With(zap.Uint64("link", uint64(l.id)), zap.Stringer("from", conn.RemoteAddr()))
+	l.out.OnLargeSent(func(requestID uint64) { p.large.recordLeft(step.InLargeSent, l, requestID) })
+	l.log = p.log.With(zap.Uint64("link", uint64(l.id)), zap.Stringer("from", conn.RemoteAddr()))
 	l.helloTimer = time.AfterFunc(helloTimeout, l.out.Close)
-	r.mu.links[l.id] = l
-	r.running.Add(1)
+	p.links[l.id] = l
+	p.running.Add(1)
 	socket.Serve(l, true)
 	return true
 }
@@ -141,15 +174,15 @@ func (l *serverLink) NextAction() netpoll.Action {
 // teardown runs after a link's last frame. It notifies the core once, after closing the connection, unless
 // the link never sent a frame.
 func (l *serverLink) teardown() {
-	r := l.r
-	defer r.running.Done()
+	p := l.port
+	defer p.running.Done()
 	l.helloTimer.Stop()
 	l.out.Close()
-	r.mu.Lock()
-	delete(r.mu.links, l.id)
-	r.mu.Unlock()
+	p.coreLock.Lock()
+	delete(p.links, l.id)
+	p.coreLock.Unlock()
 	if l.gotHello {
-		r.step([]step.Input{{Kind: step.InLinkDown, Link: l.id}})
+		p.stepCore([]step.Input{{Kind: step.InLinkDown, Link: l.id}})
 	}
 	if reason := l.reason.Load(); reason != nil {
 		l.err = errors.New(*reason)
@@ -157,8 +190,8 @@ func (l *serverLink) teardown() {
 	l.log.Info("server link closed", zap.NamedError("cause", l.err))
 }
 
-// closeLink closes a link at the core's request. The link's reader then reports it as down.
-func (r *Router) closeLink(e *linkClose) {
+// execute closes the link, whose reader then reports it as down.
+func (e *linkClose) execute() {
 	if e.reason != "" {
 		reason := e.reason // e is reused
 		e.link.reason.Store(&reason)
@@ -168,4 +201,76 @@ func (r *Router) closeLink(e *linkClose) {
 		return
 	}
 	e.link.out.Close()
+}
+
+func (p *serverPort) queueHandshakesLocked(e *step.Effects, t *deferredWork) {
+	for i := range e.Handshakes {
+		h := &e.Handshakes[i]
+		l := p.links[h.Link]
+		if l == nil {
+			continue
+		}
+		l.out.Append(e.Bytes[h.Bytes.From:h.Bytes.To])
+		if h.Close {
+			t.closes = append(t.closes, linkClose{link: l, finish: true})
+			continue
+		}
+		l.admitted.Store(true)
+		l.markForFlushLocked(t)
+	}
+}
+
+func (p *serverPort) queueLanesLocked(e *step.Effects, t *deferredWork) {
+	for i := range e.Lanes {
+		lane := &e.Lanes[i]
+		if len(lane.Buf)+len(lane.Large)+len(lane.Withdrawn) == 0 {
+			continue
+		}
+		l := p.links[lane.Link]
+		if l == nil {
+			continue
+		}
+		l.out.Append(lane.Buf)
+		for j := range lane.Large {
+			f := &lane.Large[j]
+			l.large.Add(1)
+			p.metrics.large.Inc()
+			l.out.AppendLarge(lane.Heads[f.Head.From:f.Head.To], f.Value)
+		}
+		for _, requestID := range lane.Withdrawn {
+			if l.out.Withdraw(requestID) {
+				p.large.recordLeft(step.InWithdrawn, l, requestID)
+			}
+		}
+		l.markForFlushLocked(t)
+	}
+}
+
+// markForFlushLocked schedules a flush of the link, once per step.
+func (l *serverLink) markForFlushLocked(t *deferredWork) {
+	if l.flushedStep != t.stepNum {
+		l.flushedStep = t.stepNum
+		t.links = append(t.links, l)
+	}
+}
+
+func (p *serverPort) queueClosesLocked(e *step.Effects, t *deferredWork) {
+	for i := range e.Closes {
+		if l := p.links[e.Closes[i].Link]; l != nil {
+			t.closes = append(t.closes, linkClose{link: l, reason: e.Closes[i].Reason})
+		}
+	}
+}
+
+func (p *serverPort) closeLinks() {
+	p.coreLock.Lock()
+	links := slices.Collect(maps.Values(p.links))
+	p.coreLock.Unlock()
+	for _, l := range links {
+		if p.fatal.isSet() {
+			l.out.Close()
+		} else {
+			l.out.Finish(lingerTimeout)
+		}
+	}
 }

@@ -75,14 +75,14 @@ func counter(name, help string, labels prometheus.Labels) prometheus.Counter {
 	return prometheus.NewCounter(prometheus.CounterOpts{Namespace: namespace, Name: name, Help: help, ConstLabels: labels})
 }
 
-// registerMetrics registers the counters, and the gauges that are read from the core on each scrape.
-func (r *Router) registerMetrics(to prometheus.Registerer) {
-	to.MustRegister(r.metrics.steps, r.metrics.syncs, r.metrics.synced, r.metrics.large, r.metrics.failedHandshakes, r.metrics.repaired, r.metrics.cutOff, gauges{r})
-	for _, c := range r.metrics.events {
+// register registers the counters, and the gauges that are read from the core on each scrape.
+func (m *metrics) register(to prometheus.Registerer, g gauges) {
+	to.MustRegister(m.steps, m.syncs, m.synced, m.large, m.failedHandshakes, m.repaired, m.cutOff, g)
+	for _, c := range m.events {
 		to.MustRegister(c)
 	}
-	for i, c := range r.metrics.faults {
-		if i > int(fault.OK) && !slices.Contains(r.metrics.faults[:i], c) {
+	for i, c := range m.faults {
+		if i > int(fault.OK) && !slices.Contains(m.faults[:i], c) {
 			to.MustRegister(c)
 		}
 	}
@@ -162,7 +162,7 @@ func (g gauges) Collect(to chan<- prometheus.Metric) {
 	ctx, cancel := context.WithTimeout(context.Background(), queryTimeout)
 	defer cancel()
 	failed := 0.0
-	if g.r.journalErr() != nil {
+	if g.r.recovery.journalErr() != nil {
 		failed = 1
 	}
 	emit(to, buildInfo, prometheus.GaugeValue, 1, build.Version())
@@ -180,12 +180,12 @@ func (g gauges) Collect(to chan<- prometheus.Metric) {
 	if scrub, err := g.r.Scrub(ctx); err == nil {
 		emitScrub(to, &scrub)
 	}
-	g.r.emitCoreUsage(to)
-	if port := g.r.clients.Load(); port != nil {
+	g.emitCoreUsage(to)
+	if port := g.r.front.port.Load(); port != nil {
 		emitClients(to, port.Stats())
 		end := 0.0
-		if g.r.certs != nil {
-			end = float64(g.r.certs.NotAfter().Unix())
+		if g.r.front.certs != nil {
+			end = float64(g.r.front.certs.NotAfter().Unix())
 		}
 		emit(to, certificate, prometheus.GaugeValue, end)
 	}

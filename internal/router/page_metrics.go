@@ -37,13 +37,13 @@ var pageMetrics = []struct {
 }
 
 // emitCoreUsage emits the metrics of pages and transactions.
-func (r *Router) emitCoreUsage(to chan<- prometheus.Metric) {
-	if !r.isServing() {
+func (g gauges) emitCoreUsage(to chan<- prometheus.Metric) {
+	if !isClosed(g.r.serving) {
 		return
 	}
-	r.mu.Lock()
-	usage, vitals := r.mu.core.PageUsage(), r.mu.core.Vitals()
-	r.mu.Unlock()
+	g.r.mu.Lock()
+	usage, vitals := g.r.mu.core.PageUsage(), g.r.mu.core.Vitals()
+	g.r.mu.Unlock()
 	emit(to, txnBytes, prometheus.GaugeValue, float64(vitals.TxnBytes))
 	emit(to, longScripts, prometheus.GaugeValue, float64(vitals.LongScripts))
 	for _, m := range pageMetrics {

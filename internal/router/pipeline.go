@@ -12,7 +12,7 @@ type pipeline struct {
 }
 
 // countPipelinesLocked counts each client's requests. Call it before executing the effects of their step.
-func (r *Router) countPipelinesLocked(batch []step.Input) {
+func (ct *clientTable) countPipelinesLocked(stepNum uint64, batch []step.Input) {
 	var c *client
 	for i := range batch {
 		in := &batch[i]
@@ -20,11 +20,11 @@ func (r *Router) countPipelinesLocked(batch []step.Input) {
 			continue
 		}
 		if c == nil || c.id != in.Conn {
-			if c = r.mu.clients[in.Conn]; c == nil {
+			if c = ct.byID[in.Conn]; c == nil {
 				continue
 			}
 		}
-		c.pipeline.add(r.mu.stepNum+1, in.Tag)
+		c.pipeline.add(stepNum, in.Tag)
 	}
 }
 

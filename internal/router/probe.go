@@ -35,8 +35,8 @@ func (r *Router) Answers(ctx context.Context) error { return r.AnswersWithin(ctx
 
 // AnswersWithin is Answers with another timeout, of at most MaxProbeTime.
 func (r *Router) AnswersWithin(ctx context.Context, timeout time.Duration) error {
-	port := r.clients.Load()
-	if port == nil || r.hasFailed() {
+	port := r.front.port.Load()
+	if port == nil || r.fatal.isSet() {
 		if err := r.currentError(); err != nil {
 			return err
 		}

@@ -125,7 +125,7 @@ type syncClient struct {
 
 func newSyncClient(r *Router) *syncClient {
 	w := &syncClient{r: r, flushed: make(chan struct{}, 1)}
-	w.id = r.Attach(w)
+	w.id = r.clients.Attach(w)
 	return w
 }
 

@@ -122,11 +122,11 @@ func TestRepliesFindTheirConnection(t *testing.T) {
 	c.react = echo
 	r := startFake(t, testConfig(vfs.NewMem()), c)
 	var a, b, gone recorder
-	idA, idB, idGone := r.Attach(&a), r.Attach(&b), r.Attach(&gone)
+	idA, idB, idGone := r.clients.Attach(&a), r.clients.Attach(&b), r.clients.Attach(&gone)
 	if idA == idB || idB == idGone {
 		t.Fatal("an id was used twice")
 	}
-	r.Detach(idGone)
+	r.clients.Detach(idGone)
 	request := func(conn step.ConnID, value string) step.Input {
 		return step.Input{Kind: step.InRequest, Conn: conn, Args: command.Args{Value: []byte(value)}}
 	}
@@ -150,7 +150,7 @@ func TestEventsAreCounted(t *testing.T) {
 	cfg.Metrics = registry
 	r := startFake(t, cfg, c)
 	var conn recorder
-	id := r.Attach(&conn)
+	id := r.clients.Attach(&conn)
 	r.step([]step.Input{{Kind: step.InRequest, Conn: id}, {Kind: step.InRequest, Conn: id, Tag: 1}}) // two parts of a command
 	got := counters(t, registry)
 	for name, want := range map[string]float64{
@@ -200,8 +200,8 @@ func TestSnapshotOfAClosedConnectionIsDropped(t *testing.T) {
 		}
 	}
 	r := startFake(t, testConfig(vfs.NewMem()), c)
-	gone := r.Attach(&recorder{})
-	r.Detach(gone)
+	gone := r.clients.Attach(&recorder{})
+	r.clients.Detach(gone)
 	c.next(t, step.InClientClosed)
 	r.step([]step.Input{{Kind: step.InRequest, Conn: gone}})
 	if in := c.next(t, step.InClientClosed); in.Conn != gone {

@@ -17,11 +17,7 @@ var (
 
 // Scrub returns the progress of the scrub, as DS SCRUB does.
 func (r *Router) Scrub(ctx context.Context) (status.Scrub, error) {
-	body, err := r.queryCore(ctx, step.OpScrub)
-	if err != nil {
-		return status.Scrub{}, err
-	}
-	return status.DecodeScrub(body)
+	return queryCore(ctx, r, status.DecodeScrub, step.OpScrub)
 }
 
 func emitScrub(to chan<- prometheus.Metric, s *status.Scrub) {

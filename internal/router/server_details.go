@@ -2,9 +2,11 @@ package router
 
 import (
 	"net"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/ops/health"
@@ -61,7 +63,7 @@ func (l *serverLink) inspectReady(frame []byte) []byte {
 	if info != nil {
 		d.mu.release, d.mu.started = info.Release, time.Now().Add(-info.Uptime)
 	}
-	l.r.serverDetails[f.Session.Number].Store(d)
+	l.port.details[f.Session.Number].Store(d)
 	return frame
 }
 
@@ -113,4 +115,30 @@ func knownBytes(n uint64) *int64 {
 		return nil
 	}
 	return new(int64(n))
+}
+
+func (p *serverPort) describeServers(list []status.ServerStatus) (shown []health.Server) {
+	for i := range list {
+		s := &list[i]
+		g := health.Server{Number: int(s.Number), State: strings.ReplaceAll(s.State.String(), "-", " "), Since: s.Since, Owed: int64(s.Owed)}
+		if s.Zone != "" {
+			g.Zone = &s.Zone
+		}
+		if s.Spare {
+			g.State = "spare"
+		}
+		if s.Slow {
+			g.State = "slow"
+		}
+		if s.Room != 0 {
+			g.State = "full"
+		}
+		if s.State != status.Away {
+			keys, memory, disk := int64(s.Keys), int64(s.Memory)/10, int64(s.Disk)/10
+			g.Keys, g.Memory, g.Disk = &keys, &memory, &disk
+		}
+		p.details[s.Number].Load().fill(&g, s.State != status.Away)
+		shown = append(shown, g)
+	}
+	return shown
 }

@@ -15,42 +15,37 @@ func (r *Router) TurnOff() {
 }
 
 func (r *Router) turnOff() {
-	r.sentinel.Close()
+	r.front.sentinel.Close()
 	// Drain clients first, while the servers, the journal and ticks can still complete their requests.
-	if port := r.clients.Load(); port != nil {
+	if port := r.front.port.Load(); port != nil {
 		ctx, cancel := r.drainContext()
 		port.TurnOff(ctx)
 		cancel()
 	}
-	r.mu.Lock()
-	opened := r.mu.journal != nil
-	r.mu.Unlock()
-	if !opened {
+	if r.currentJournal() == nil {
 		return
 	}
 	// Stop accepting servers, and stop ticks.
 	close(r.stopping)
-	if r.listener != nil {
-		r.listener.Close()
+	if r.servers.listener != nil {
+		r.servers.listener.Close()
 	}
 	// The core emits its final effects and is not stepped again.
 	r.stopCore()
-	r.abortHandshakes()
+	r.servers.abortHandshakes()
 	// Closing the links tells the servers of the shutdown, and ends the link readers.
-	r.closeLinks()
+	r.servers.closeLinks()
 	r.running.Wait()
 	for _, l := range r.loops {
 		l.Close()
 	}
 	r.looping.Wait()
-	if !r.awaitRecovery() {
+	if !r.recovery.awaitRecovery() {
 		r.log.Error("the journal was not closed: its disk hangs")
 		return
 	}
 	// Make the core's final writes durable.
-	r.mu.Lock()
-	last := r.mu.journal
-	r.mu.Unlock()
+	last := r.currentJournal()
 	if r.cfg.Leadership != nil {
 		last.StopCommitter()
 	} else if err := last.Close(); err != nil {
@@ -65,19 +60,10 @@ func (r *Router) drainContext() (context.Context, context.CancelFunc) {
 		timeout = handoverDrainTimeout
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	if r.hasFailed() {
+	if r.fatal.isSet() {
 		cancel()
 	}
 	return ctx, cancel
-}
-
-func (r *Router) hasFailed() bool {
-	select {
-	case <-r.failed:
-		return true
-	default:
-		return false
-	}
 }
 
 func (r *Router) stopCore() {
@@ -85,31 +71,15 @@ func (r *Router) stopCore() {
 	r.mu.Lock()
 	if r.canStepLocked() {
 		r.mu.effects.Reset()
-		r.mu.core.Stop(r.now(), &r.mu.effects)
+		r.mu.core.Stop(r.clock.read(), &r.mu.effects)
 		r.applyEffectsLocked(t)
 	}
 	if r.mu.core != nil {
 		r.mu.core.Close()
 	}
-	r.mu.stopped = true
+	r.mu.stopped, r.servers.stopped = true, true
 	r.mu.Unlock()
 	r.runDeferred(t)
-}
-
-func (r *Router) closeLinks() {
-	r.mu.Lock()
-	links := make([]*serverLink, 0, len(r.mu.links))
-	for _, l := range r.mu.links {
-		links = append(links, l)
-	}
-	r.mu.Unlock()
-	for _, l := range links {
-		if r.hasFailed() {
-			l.out.Close()
-		} else {
-			l.out.Finish(lingerTimeout)
-		}
-	}
 }
 
 // ErrAbandoned is the fatal error of a router after Abandon.
@@ -118,9 +88,6 @@ var ErrAbandoned = errors.New("the router was abandoned")
 // Abandon stops all output from the router, as if its process had been killed. TurnOff must follow, to
 // release its resources. It is used on loss of leadership, and by tests.
 func (r *Router) Abandon() {
-	r.failOnce.Do(func() {
-		r.failure = ErrAbandoned
-		close(r.failed)
-	})
+	r.fatal.set(ErrAbandoned)
 	r.abandoned.Store(true) // without the lock, which a stuck core may hold
 }

@@ -26,66 +26,46 @@ func (q query) Reply(r *step.Reply, body []byte) {
 
 func (query) Flush(*netpoll.WriteBatch) {}
 
-func (r *Router) queryCore(ctx context.Context, op step.Op, arg ...byte) ([]byte, error) {
-	if !r.isServing() {
-		return nil, errNotServing
+// queryCore sends a status request to the core, and decodes the reply.
+func queryCore[T any](ctx context.Context, r *Router, decode func([]byte) (T, error), op step.Op, arg ...byte) (none T, _ error) {
+	if !isClosed(r.serving) {
+		return none, errNotServing
 	}
 	q := query{reply: make(chan queryReply, 1)}
-	conn := r.Attach(q)
-	defer r.Detach(conn)
+	conn := r.clients.Attach(q)
+	defer r.clients.Detach(conn)
 	r.step([]step.Input{{Kind: step.InRequest, Op: op, Conn: conn, Args: command.Args{Value: arg}}})
 	select {
 	case a := <-q.reply:
 		if a.code == step.ReplyFault {
-			return nil, errors.New("the core refused the status query")
+			return none, errors.New("the core refused the status query")
 		}
-		return a.body, nil
+		return decode(a.body)
 	case <-ctx.Done():
-		return nil, ctx.Err()
+		return none, ctx.Err()
 	}
 }
 
 // Servers returns the state of every server, as DS SERVERS does.
 func (r *Router) Servers(ctx context.Context) ([]status.ServerStatus, error) {
-	body, err := r.queryCore(ctx, step.OpServers)
-	if err != nil {
-		return nil, err
-	}
-	return status.DecodeServers(body)
+	return queryCore(ctx, r, status.DecodeServers, step.OpServers)
 }
 
 // Convergence returns the convergence status, as DS CONVERGED does.
 func (r *Router) Convergence(ctx context.Context) (status.Convergence, error) {
-	body, err := r.queryCore(ctx, step.OpConverged)
-	if err != nil {
-		return status.Convergence{}, err
-	}
-	return status.DecodeConvergence(body)
+	return queryCore(ctx, r, status.DecodeConvergence, step.OpConverged)
 }
 
 // Resizing returns the progress of rebalancing, as DS RESIZE does.
 func (r *Router) Resizing(ctx context.Context) (status.Resizing, error) {
 	show := status.Resize{Duplication: status.SameDuplication}
-	body, err := r.queryCore(ctx, step.OpResize, status.AppendResize(nil, show)...)
-	if err != nil {
-		return status.Resizing{}, err
-	}
-	return status.DecodeResizing(body)
+	return queryCore(ctx, r, status.DecodeResizing, step.OpResize, status.AppendResize(nil, show)...)
 }
 
 // Leads returns nil once the router serves clients. A single router is always the leader.
 func (r *Router) Leads() error {
-	if !r.isServing() {
+	if !isClosed(r.serving) {
 		return errNotServing
 	}
 	return nil
-}
-
-func (r *Router) isServing() bool {
-	select {
-	case <-r.serving:
-		return true
-	default:
-		return false
-	}
 }

@@ -1,6 +1,7 @@
 package router
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
@@ -18,33 +19,44 @@ const idleSlices = 10
 // Go runtime may not poll the sockets meanwhile, and the router would go on looking idle.
 const burstSlices = 8
 
+// tickSchedule times the core's ticks.
+type tickSchedule struct {
+	*base
+	ticker     *time.Timer
+	stepsBegun atomic.Uint64 // includes those that wait for Router.mu
+
+	// Router.mu guards these.
+	stepsSeen  uint64 // stepsBegun when the latest tick was scheduled
+	loneSlices int    // consecutive slices of long runs without another step between them
+	tickAt     int64  // when the ticker fires, as step.Now.Mono
+}
+
 // scheduleTickLocked sets the ticker after a step.
-func (r *Router) scheduleTickLocked(e *step.Effects) {
-	if e.TickAt == r.mu.tickAt {
+func (s *tickSchedule) scheduleTickLocked(e *step.Effects) {
+	if e.TickAt == s.tickAt {
 		return
 	}
-	begun := r.stepsBegun.Load()
-	delay := max(time.Duration(e.TickAt-r.now().Mono), minTickDelay)
-	if r.mu.loneSlices++; !e.Slicing || begun != r.mu.stepsSeen+1 {
-		r.mu.loneSlices = 0
+	begun := s.stepsBegun.Load()
+	delay := max(time.Duration(e.TickAt-s.clock.read().Mono), minTickDelay)
+	if s.loneSlices++; !e.Slicing || begun != s.stepsSeen+1 {
+		s.loneSlices = 0
 	}
-	if r.mu.loneSlices >= idleSlices && r.mu.loneSlices%burstSlices != burstSlices-1 {
+	if s.loneSlices >= idleSlices && s.loneSlices%burstSlices != burstSlices-1 {
 		delay = 0
 	}
-	r.mu.tickAt, r.mu.stepsSeen = e.TickAt, begun
-	r.ticker.Reset(delay)
+	s.tickAt, s.stepsSeen = e.TickAt, begun
+	s.ticker.Reset(delay)
 }
 
 // runTicker delivers ticks and large-value notifications to the core, until the router stops.
 func (r *Router) runTicker() {
-	defer r.running.Done()
-	defer r.ticker.Stop()
+	defer r.ticks.ticker.Stop()
 	var batch []step.Input
 	for {
 		batch = batch[:0]
 		select {
-		case <-r.ticker.C:
-			batch = append(r.appendLinkProgress(batch), step.Input{Kind: step.InTick})
+		case <-r.ticks.ticker.C:
+			batch = append(r.servers.appendLinkProgress(batch), step.Input{Kind: step.InTick})
 		case <-r.large.wake:
 		case <-r.stopping:
 			return
@@ -52,8 +64,8 @@ func (r *Router) runTicker() {
 		r.step(r.large.drainTo(batch))
 		r.publishExpiry()
 		r.invalidateCachesAfterCrash()
-		if port := r.clients.Load(); port != nil {
-			r.history.sample(r.clock.wallMillis(time.Now()), port.Stats)
+		if port := r.front.port.Load(); port != nil {
+			r.events.history.sample(r.clock.wallMillis(time.Now()), port.Stats)
 		}
 	}
 }
@@ -61,6 +73,6 @@ func (r *Router) runTicker() {
 // PausedWithin reports whether a pause or a step that was long enough to end the servers' sessions has ended
 // less than d ago.
 func (r *Router) PausedWithin(d time.Duration) bool {
-	at := r.resumedAt.Load()
+	at := r.events.resumedAt.Load()
 	return at != nil && time.Since(*at) < d
 }

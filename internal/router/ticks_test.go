@@ -13,10 +13,10 @@ func TestTickAfterSlice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := New(testConfig(nil))
 		pauses := func(slicing bool, steps uint64) bool {
-			r.stepsBegun.Add(steps)
+			r.ticks.stepsBegun.Add(steps)
 			began := time.Now()
-			r.scheduleTickLocked(&step.Effects{Slicing: slicing, TickAt: r.mu.tickAt - 1})
-			return (<-r.ticker.C).Sub(began) >= minTickDelay
+			r.ticks.scheduleTickLocked(&step.Effects{Slicing: slicing, TickAt: r.ticks.tickAt - 1})
+			return (<-r.ticks.ticker.C).Sub(began) >= minTickDelay
 		}
 		for _, otherStep := range []bool{true, false} {
 			for n := 1; n < 2*idleSlices; n++ {
@@ -34,10 +34,10 @@ func TestTickAfterSlice(t *testing.T) {
 // Only a pause that may have ended the servers' sessions counts, and only for the given time.
 func TestPausedWithin(t *testing.T) {
 	r := New(testConfig(nil))
-	if r.observe(&step.Event{Kind: step.EventPause, N: 100}); r.PausedWithin(time.Hour) {
+	if r.events.observe(&step.Event{Kind: step.EventPause, N: 100}); r.PausedWithin(time.Hour) {
 		t.Error("a short pause counts")
 	}
-	r.observe(&step.Event{Kind: step.EventPause, N: r.cfg.Core.AwayMillis})
+	r.events.observe(&step.Event{Kind: step.EventPause, N: r.cfg.Core.AwayMillis})
 	if !r.PausedWithin(time.Hour) || r.PausedWithin(0) {
 		t.Error("a long pause does not count, or counts forever")
 	}

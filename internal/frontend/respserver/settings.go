@@ -10,8 +10,8 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/config"
 )
 
-// settings implements CONFIG on the rows of package config. The value shown is always the one in effect: CONFIG
-// SET accepts a different value only if it would take effect.
+// settings implements CONFIG on the rows of package config. The value shown is always the one in effect:
+// CONFIG SET accepts a different value only if it would take effect.
 type settings struct {
 	current atomic.Pointer[config.Router] // replaced by each change, so that readers need no lock
 	users   *users

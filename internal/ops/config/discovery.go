@@ -62,7 +62,8 @@ func isWord(text string) bool {
 	return text != "" && len(text) <= 255 && !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
-// resolveDiscovery checks the flags of Sentinel and Cluster. Call it once the ports and the routers are known.
+// resolveDiscovery checks the flags of Sentinel and Cluster. Call it once the ports and the routers are
+// known.
 func (r *Router) resolveDiscovery(f *validator) {
 	if err := CheckSentinelName(r.SentinelName); err != nil {
 		f.add("sentinel-name", "%v", err)

@@ -60,8 +60,8 @@ func (s *Summary) LogStart(log *zap.Logger, message string) {
 	}
 }
 
-// flagStruct returns the struct from which kong learns the flags, with one field for each row. Values are read
-// as strings, so that all errors can be found before the first is reported.
+// flagStruct returns the struct from which kong learns the flags, with one field for each row. Values are
+// read as strings, so that all errors can be found before the first is reported.
 func (p program) flagStruct() reflect.Value {
 	fields := make([]reflect.StructField, len(p.flags))
 	for i, s := range p.flags {

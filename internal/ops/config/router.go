@@ -22,8 +22,8 @@ func ParseRouter(args []string, version string, out io.Writer) (Router, Command,
 	return r, command, err
 }
 
-// DefaultRouter returns the default of every setting. Those that are auto get fixed sizes, since the router may
-// share its process. Servers is empty, because its default depends on the secret.
+// DefaultRouter returns the default of every setting. Those that are auto get fixed sizes, since the router
+// may share its process. Servers is empty, because its default depends on the secret.
 func DefaultRouter() Router {
 	r := Router{Core: step.DefaultConfig(), RequestBytes: 256 << 20, ReplyBytes: maxAutoReplyBudget}
 	r.Core.Geometry = placement.New(3, 1, 16)

@@ -16,8 +16,8 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/size"
 )
 
-// Router holds the settings of the router. Start from DefaultRouter or ParseRouter. The rows below describe the
-// fields.
+// Router holds the settings of the router. Start from DefaultRouter or ParseRouter. The rows below describe
+// the fields.
 type Router struct {
 	Servers, Clients, Ops string   // listen addresses; port 0 = any free port
 	Routers               []string // peer addresses of the raft group; nil for a single router

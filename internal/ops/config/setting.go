@@ -16,8 +16,8 @@ import (
 type Setting struct {
 	// value has the field, its syntax and its range. A flag without one is read by resolve.
 	value value
-	// initial is the default, as a flag takes it. If it is empty, the field keeps its value, which for the core
-	// is that of step.DefaultConfig.
+	// initial is the default, as a flag takes it. If it is empty, the field keeps its value, which for the
+	// core is that of step.DefaultConfig.
 	initial string
 
 	flag, flagAlias string // each is also an environment variable: see envName
@@ -116,8 +116,8 @@ func (s *Setting) InEffect() string {
 	return s.Get()
 }
 
-// Set changes a parameter, or returns the reason why it can't, in Redis' words. A fixed parameter accepts only
-// the value that it has.
+// Set changes a parameter, or returns the reason why it can't, in Redis' words. A fixed parameter accepts
+// only the value that it has.
 func (s *Setting) Set(text string) (fault string) {
 	if s.value.isSize {
 		n, ok := size.Parse(text)

@@ -29,7 +29,8 @@ var (
 		`^(durability|deadline|heartbeat|away-after|read)$`)
 )
 
-// checkGenerated checks that generate leaves a file of the repository unchanged. With -write it updates the file.
+// checkGenerated checks that generate leaves a file of the repository unchanged. With -write it updates the
+// file.
 func checkGenerated(t *testing.T, name string, generate func(old string) string) {
 	t.Helper()
 	path := "../../../" + name

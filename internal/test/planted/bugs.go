@@ -191,6 +191,7 @@ var Bugs = []Info{
 	{"FieldExpiryNotDurable", ruleFieldStaysGone, "the router reports a hash field as expired before its expiry clock is durable", 0},
 	{"AbortForgetsExpiry", ruleFieldStaysGone, "an expiry aborts a watching transaction before the expiry clock is durable", 0},
 	{"FieldsNotRenewed", ruleFieldStaysGone, "a read reports a hash field as expired although an unreachable replica may hold a write that extended its TTL", 0},
+	{"RenewalIsLost", ruleLossReported, "the router reports data loss when it rewrites an intact hash", 0},
 	{"WatchMissesField", ruleFieldIsChange, "WATCH ignores the expiry of hash fields", 0},
 	{"HashesNotListed", ruleFieldsPurged, "the router purges expired fields only from the hashes for which it has a timer", 0},
 	{"CrashLeaksPages", ruleNoGarbage, "a restarted router does not look for the pages that a crash has leaked", 0},

@@ -106,6 +106,7 @@ var (
 	ruleSwapOnServer   = Rule{Collections, "pages are deleted when a server has the record that replaces them"}
 	ruleRevivedWhole   = Rule{Collections, "after an adoption, a deleted or renamed collection is whole or absent"}
 	ruleDamageCounted  = Rule{Collections, "the router counts the damaged collections"}
+	ruleLossReported   = Rule{Collections, "the router reports a loss only if a record is gone"}
 	ruleVoidRun        = Rule{Collections, "a run with a page miss has no effect"}
 	ruleReruns         = Rule{Collections, "a round retains the pages that it has read, and its reruns are bounded"}
 	ruleTreeCache      = Rule{Collections, "a cached tree is compared with its record before each use"}

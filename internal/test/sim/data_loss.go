@@ -41,10 +41,11 @@ func (s *Server) losingVolume(older serverdisk.Volume) {
 }
 
 func (w *World) observeJournalOp(op *journaldisk.Op) {
-	if w.Disks == nil || op.Delete {
-		return
+	row := rows.ReadRow([]byte(op.Key), op.Value)
+	if row.Kind == rows.RowHint && w.OnHint != nil {
+		w.OnHint(kv.HashKey(row.DB, row.Key).Partition())
 	}
-	if row := rows.ReadRow([]byte(op.Key), op.Value); row.Kind == rows.RowHint {
+	if row.Kind == rows.RowHint && w.Disks != nil && !op.Delete {
 		w.Disks.Hinting(row.DB, row.Key)
 	}
 }

@@ -29,6 +29,7 @@ type World struct {
 	Notifies        bool       // the core publishes changes, as it does for keyspace notifications
 	BusyMillis      int64      // see step.Effects
 	Paused          *Router    // a second, paused router, whose traffic waits; nil if there is none
+	ResumedAt       int64      // monotonic milliseconds at which a single router's latest pause ended, or 0
 	Servers         []*Server
 	group           *RaftGroup            // nil with a standalone router
 	journals        *journaldisk.Durables // see UseJournal
@@ -51,6 +52,8 @@ type World struct {
 	// server is about to apply.
 	OnStep  func(*step.Effects)
 	OnWrite func(*replica.Write)
+	// OnHint is called with the partition of each hint that a router writes to its journal, or removes.
+	OnHint func(kv.Partition)
 	// OnForget is called with each record that a server is about to garbage collect.
 	OnForget func(placement.Server, *wire.Entry)
 	// OnCompared is called when a router requests the digests of a range of partitions from a server.
@@ -151,6 +154,12 @@ func (w *World) Printf(format string, args ...any) {
 	}
 }
 
+// Links returns the number of links that servers have opened.
+func (w *World) Links() int { return int(w.nextLink) }
+
+// Link returns the ID of the server's link, or 0. A later link has a higher ID.
+func (s *Server) Link() step.LinkID { return s.link }
+
 // Now returns the virtual time.
 func (w *World) Now() step.Now { return w.now }
 
@@ -182,6 +191,7 @@ func (w *World) Fork() {
 
 // Swap pauses the router and resumes the paused one.
 func (w *World) Swap() {
+	w.ResumedAt = w.now.Mono / 1e6
 	if w.Router, w.Paused = w.Paused, w.Router; w.Router.core != nil {
 		w.Router.recordLayout()
 	}
@@ -229,6 +239,7 @@ func (w *World) Pause(millis int64) {
 func (w *World) PauseRouter(millis int64) {
 	w.now.Wall += millis
 	w.now.Mono += millis * 1e6
+	w.ResumedAt = w.now.Mono / 1e6
 }
 
 // maxRounds bounds the rounds that follow from one event; more indicates a livelock. A pipeline of a few

@@ -23,19 +23,8 @@ type lossAllowance struct {
 	model      *replicaModel
 	durability *durabilityChecker
 
-	survivors       map[int]kv.Head      // newest surviving record, by key whose newest record was lost
-	lossyPartitions map[dbPartition]bool // partitions in which the router may report a loss
-	collected       []kv.Head            // newest record that a server had collected when the volume was replaced, by key
-}
-
-func newLossAllowance(
-	e *env, calls *callLog, model *replicaModel, durability *durabilityChecker,
-) *lossAllowance {
-	return &lossAllowance{
-		env: e, calls: calls, model: model, durability: durability,
-		survivors:       map[int]kv.Head{},
-		lossyPartitions: map[dbPartition]bool{},
-	}
+	survivors map[int]kv.Head // newest surviving record, by key whose newest record was lost
+	collected []kv.Head       // newest record that a server had collected when the volume was replaced, by key
 }
 
 // allowLoss calls change to replace the volume of a stopped router, and records the keys whose newest
@@ -59,7 +48,7 @@ func (la *lossAllowance) allowLoss(change func()) {
 		if la.hint(k).Head.Newer(left) {
 			// An older journal can refer to a record whose value it has released, and which was deleted and
 			// garbage-collected since. The router cannot know that, and reports the record as lost.
-			la.lossyPartitions[dbPartition{k.DB, k.partition()}] = true
+			la.excuseLoss(k, left)
 		}
 		gone := had[i].Kind == kv.Tombstone && !left.Exists()
 		if _, already := la.survivors[i]; already || had[i].Newer(left) && !gone {
@@ -72,7 +61,7 @@ func (la *lossAllowance) allowLoss(change func()) {
 				// So the adoption may drop the journal's stale value.
 				la.survivors[i] = la.model.newestOnServers(k)
 			}
-			la.lossyPartitions[dbPartition{k.DB, k.partition()}] = true
+			la.excuseLoss(k, had[i])
 			la.cover(stateOnlyInJournal)
 		} else if left.Kind == kv.Live && left.Newer(had[i]) && !collected[i].Exists() {
 			la.survivors[i] = kv.Head{} // only wiped volumes knew of the delete, so the older journal revives the key
@@ -178,10 +167,4 @@ func (la *lossAllowance) recordPossibleDelete(key int) {
 		Client: oracle.MaxClients - 1, Key: key, Began: la.clock, Ended: math.MaxInt64, High: math.MaxInt64, Unknown: true,
 		In: step.Input{Op: step.OpCommand, Cmd: command.Del, DB: k.DB, Key: k.Name},
 	})
-}
-
-// dbPartition identifies a partition of one database.
-type dbPartition struct {
-	db   kv.DB
-	part kv.Partition
 }

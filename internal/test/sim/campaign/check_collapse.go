@@ -17,7 +17,7 @@ type collapseTracker struct {
 	since       map[kv.Partition]int64
 }
 
-// reset restarts the timer of a partition. Call it when its entries collapse, or one is added or replaced.
+// reset restarts the timer of a partition. Call it when one of its hints is written or removed.
 func (u *collapseTracker) reset(p kv.Partition) { delete(u.since, p) }
 
 // checkCollapse checks that hints collapse promptly while the request table is over its budget.

@@ -31,7 +31,6 @@ type expiredChecker struct {
 	early     map[keyVersion]int64   // the expiry time of each event whose record no server had yet
 	newest    map[serverKey]kv.Head  // of all records that a server was sent, for the keys in expiring
 	expiring  []Key                  // the keys that have had an expiry
-	flushed   map[kv.DB]kv.Version   // the latest flush
 
 	incarnation int   // of the newest core
 	startedAt   int64 // the highest expiry time at which a core has started
@@ -47,7 +46,7 @@ type keyVersion struct {
 func newExpiredChecker(e *env) *expiredChecker {
 	return &expiredChecker{
 		env: e, records: map[keyVersion]kv.Head{}, published: map[keyVersion]int{}, early: map[keyVersion]int64{},
-		newest: map[serverKey]kv.Head{}, flushed: map[kv.DB]kv.Version{},
+		newest: map[serverKey]kv.Head{},
 	}
 }
 
@@ -109,7 +108,7 @@ func (xc *expiredChecker) onStep(e *step.Effects) {
 
 // lacksEvent reports whether an expired record is its key's newest, and has had no event.
 func (xc *expiredChecker) lacksEvent(db kv.DB, key []byte, h kv.Head) bool {
-	replaced := newer(xc.newest[serverKey{anyServer, db, string(key)}], flushHead(xc.flushed[db]))
+	replaced := newer(xc.newest[serverKey{anyServer, db, string(key)}], flushHead(xc.internals().Note(db, key).Flushed))
 	return h.Expiry > xc.startedAt && !replaced.Newer(h) && xc.published[keyVersion{string(key), h.Version}] == 0
 }
 

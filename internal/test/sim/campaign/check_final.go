@@ -13,9 +13,8 @@ import (
 // finalChecker runs the checks at the end of a run, after healing.
 type finalChecker struct {
 	*env
-	calls       *callLog
-	model       *replicaModel
-	allowedLoss *lossAllowance
+	calls *callLog
+	model *replicaModel
 }
 
 // checkFinalState checks the client history and the state of the healed store.
@@ -33,6 +32,8 @@ func (fc *finalChecker) checkFinalState() {
 		}
 		fc.checkNoResurrection(i)
 	}
+	// An allowed loss is a write in the history, so it excuses no reply.
+	fc.out.tallies[judgedRegisters].part += fc.out.Replies["answered"]
 	fc.checkDigestsEqual()
 	fc.checkPlacement()
 	pageChanges := func() int64 {
@@ -64,7 +65,7 @@ func (fc *finalChecker) checkFinalState() {
 // read, by treating the write as slow.
 func (fc *finalChecker) checkNoResurrection(key int) {
 	k := &fc.p.Keys[key]
-	if k.Class != register || fc.allowedLoss.lossyPartitions[dbPartition{k.DB, k.partition()}] {
+	if k.Class != register {
 		return
 	}
 	lost := map[string]int64{}
@@ -79,7 +80,8 @@ func (fc *finalChecker) checkNoResurrection(key int) {
 			continue
 		}
 		for _, d := range fc.calls.history.Calls {
-			if d.Key == key && d.In.Cmd == command.Del && succeeded(d) && d.Began > at && d.Ended < c.Began {
+			undone := func(x excuse) bool { return !x.corrupt && d.Began <= x.since && x.since < c.Ended }
+			if d.Key == key && d.In.Cmd == command.Del && succeeded(d) && d.Began > at && d.Ended < c.Began && !fc.isExcused(k, undone) {
 				fc.failf("NOGHOST", string(k.Name), "%s, written before %s", c, d)
 			}
 		}

@@ -20,6 +20,7 @@ type invariantChecker struct {
 	sweeps             map[int]*sweepLog // by incarnation of the core
 	checkedIncarnation int               // of the core that was checked last, with three routers
 
+	links              int   // that servers had opened at the last check
 	stepsWithoutServer int   // consecutive steps without a connected server
 	maxBuffered        int64 // limit for the buffer during those steps, in bytes
 	inFlightAtLoss     int64 // bytes in flight when the last server disconnected
@@ -107,9 +108,9 @@ func (ic *invariantChecker) checkBufferCap() {
 		ic.stepsWithoutServer = 0
 		return
 	}
-	// adoption trusts no replica, so their records are buffered too
-	if ic.anyServerConnected() || ic.w.Router.FencingState().Collecting {
-		ic.stepsWithoutServer = 0
+	// Adoption trusts no replica, and a handshake may reveal a lost volume. Their records are buffered again.
+	if ic.anyServerConnected() || ic.durability.model.adopting || ic.links != ic.w.Links() {
+		ic.stepsWithoutServer, ic.links = 0, ic.w.Links()
 		return
 	}
 	if ic.stepsWithoutServer++; ic.stepsWithoutServer == 1 {

@@ -18,7 +18,8 @@ const slackMillis = 200
 // router and their servers are healthy.
 type livenessChecker struct {
 	*env
-	calls *callLog
+	calls   *callLog
+	scripts *scriptChecker
 
 	hints    int   // hints created so far
 	sessions []int // sessions started, by server
@@ -28,7 +29,7 @@ type livenessChecker struct {
 	movedAt       int64   // layout was first seen
 	unhealthyAt   []int64 // latest fault, by server; the router is last
 	diskFullAt    []int64 // the disk was last full, by server
-	routerDoubtAt int64   // the router last suspected that it was replaced, or detected its own pause
+	routerDoubtAt int64   // an injected pause last gave the router a reason to suspect that it was replaced
 	gatedAt       int64   // SWAPDB, a flush or a pipeline beside a long script last waited for earlier requests
 	gatedByRunAt  int64   // SWAPDB or a flush did so during a long run, which has no deadline
 	blockedAt     int64   // a long script last made all databases wait, by listing several or at the gate
@@ -38,9 +39,9 @@ type livenessChecker struct {
 	journalSpaceClock int64   // the free space on the journal's disk last changed
 }
 
-func newLivenessChecker(e *env, calls *callLog) *livenessChecker {
+func newLivenessChecker(e *env, calls *callLog, scripts *scriptChecker) *livenessChecker {
 	return &livenessChecker{
-		env: e, calls: calls, gatedAt: never, gatedByRunAt: never, blockedAt: never,
+		env: e, calls: calls, scripts: scripts, gatedAt: never, gatedByRunAt: never, blockedAt: never,
 		sessions:       make([]int, e.p.Servers),
 		unhealthyAt:    make([]int64, e.p.Servers+1),
 		diskFullAt:     slices.Repeat([]int64{never}, e.p.Servers),
@@ -52,7 +53,7 @@ func newLivenessChecker(e *env, calls *callLog) *livenessChecker {
 func (lc *livenessChecker) onCall(c *oracle.Call) {
 	c.At, c.Mark = lc.now(), lc.hints
 	if c.Key != oracle.AllKeys {
-		c.Ahead, c.Before, c.Linked = lc.calls.inFlight[c.Key]-1, lc.calls.issued[c.Key], lc.sessionCount(c.Key)
+		c.Ahead, c.Before, c.Linked = lc.calls.inFlight[c.Key]-1, lc.calls.issued[c.Key], lc.sumLinks(c.Key)
 	}
 	lc.sampleHealth()
 }
@@ -152,9 +153,16 @@ func (lc *livenessChecker) sampleHealth() {
 	if rt := lc.w.Router; lc.group != nil || rt.HoldSync || rt.Failed() || !rt.Serves() {
 		lc.markUnhealthy(len(lc.w.Servers))
 	}
+	// The core's vitals can only shorten the waits that a pause or a pending request allows. After a pause,
+	// one heartbeat to a healthy server ends the doubt.
 	v := lc.internals().Vitals()
-	if v.Doubts {
+	lc.routerDoubtAt = max(lc.routerDoubtAt, lc.w.ResumedAt)
+	confirmable := max(lc.w.ResumedAt, slices.Min(lc.unhealthyAt[:len(lc.w.Servers)]), lc.unhealthyAt[len(lc.w.Servers)])
+	if v.Doubts && (lc.w.ResumedAt > 0 || lc.group != nil) && now <= confirmable+lc.p.Config.HeartbeatMillis+slackMillis {
 		lc.routerDoubtAt = now
+	}
+	if len(lc.scripts.requests) == 0 {
+		return
 	}
 	if v.Gated || v.HoldsPipelines {
 		lc.gatedAt = now
@@ -172,13 +180,13 @@ func (lc *livenessChecker) sampleHealth() {
 // connected throughout.
 func (lc *livenessChecker) checkTimely(c *oracle.Call) {
 	lc.sampleHealth()
-	if c.Key == oracle.AllKeys || lc.lastUnhealthy(c) >= c.At {
+	if lc.group != nil || c.Key == oracle.AllKeys || !lc.count(judgedDeadlines, lc.lastUnhealthy(c) < c.At) {
 		return
 	}
 	if took := lc.now() - c.At; took > 2*lc.p.Config.DeadlineMillis+slackMillis {
 		lc.failf("LIVE", string(c.In.Key), "answered after %d ms, although its servers and the router were healthy: %v", took, c)
 	}
-	if (c.Unknown || c.Fault == fault.NoServer) && c.Linked != 0 && c.Linked == lc.sessionCount(c.Key) {
+	if (c.Unknown || c.Fault == fault.NoServer) && c.Linked != 0 && c.Linked == lc.sumLinks(c.Key) {
 		lc.failf("LIVE", string(c.In.Key), "%s, although its servers and the router were healthy: %v", c.Fault.Prefix(), c)
 	}
 	if c.Fault == fault.OK && lc.otherServerUnhealthy(c) {

@@ -2,6 +2,7 @@ package campaign
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -198,7 +199,8 @@ func (pc *pageChecker) checkCollections(hl *healer) {
 	pc.checkFieldsPurged(hl)
 	for _, h := range cw.histories {
 		pc.readKeys(hl, h)
-		if err := h.CheckLinearizable(); err != nil {
+		err := h.CheckLinearizable()
+		if pc.countJudged(h, !errors.Is(err, oracle.ErrTooHard)); err != nil {
 			pc.failHistory("ONESTEP", "", fmt.Errorf("collections of database %d: %w", h.db, err))
 		}
 	}

@@ -25,7 +25,7 @@ const contendedCalls = 8
 //   - The key kept changing during the call, which requires many concurrent calls or another router.
 //   - The router was paused. It may not know whether it was replaced, or may not have read the responses
 //     that arrived meanwhile, which then look late.
-//   - The record is corrupt, in runs that injected corruption.
+//   - A fault has corrupted a record of the key.
 //   - A long script made all databases wait, in runs with a threshold for BUSY.
 //
 // A router whose journal has failed, or that is not serving, is unhealthy. A server that has just returned
@@ -35,8 +35,9 @@ func (lc *livenessChecker) checkRefusal(c *oracle.Call) {
 		lc.checkNoSpaceRefusal(c)
 		return
 	}
-	if !c.NoEffect || c.Key == oracle.AllKeys || lc.unhealthySince(c) || c.Linked == 0 || c.Linked != lc.sessionCount(c.Key) || lc.routerDoubtAt >= c.At ||
-		lc.mayBeAtCapacity(c) {
+	excused := c.Key == oracle.AllKeys || lc.unhealthySince(c) || c.Linked == 0 || c.Linked != lc.sumLinks(c.Key) ||
+		lc.routerDoubtAt >= c.At || lc.mayBeAtCapacity(c)
+	if lc.group != nil || !lc.count(judgedRefusals, !excused) || !c.NoEffect {
 		return
 	}
 	switch c.Fault {
@@ -49,10 +50,8 @@ func (lc *livenessChecker) checkRefusal(c *oracle.Call) {
 			return
 		}
 	case fault.Corrupt:
-		for _, s := range [...]state{stateCorrupted, stateJournalCorrupted, stateFileCorrupted, stateReadError, stateDamagedOpened} {
-			if lc.out.Seen[s] > 0 {
-				return
-			}
+		if lc.isExcused(&lc.p.Keys[c.Key], func(x excuse) bool { return x.corrupt }) {
+			return
 		}
 	}
 	lc.failf("LIVE", string(c.In.Key), "%s without a valid reason: its servers and the router were healthy, and no limit was reached: %v", c.Fault.Prefix(), c)
@@ -112,14 +111,14 @@ func (p *Params) hasHighLimits() bool {
 	return p.Config.LaneOperations >= many && p.Config.LaneBytes >= unlimitedBytes && p.Config.MaxOperations >= many
 }
 
-// sessionCount returns the total number of sessions that a key's servers have started, or 0 if one of them
+// sumLinks returns the sum of the link IDs of a key's servers, or 0 if one of them
 // is disconnected. Two equal nonzero results mean that none has reconnected in between.
-func (lc *livenessChecker) sessionCount(key int) (sessions int) {
+func (lc *livenessChecker) sumLinks(key int) (sum int) {
 	if !lc.replicasConnected(key) {
 		return 0
 	}
 	for _, n := range lc.serversOf(key) {
-		sessions += lc.sessions[n]
+		sum += int(lc.w.Servers[n].Link())
 	}
-	return sessions
+	return sum
 }

@@ -152,6 +152,7 @@ func (cw *clientWorkload) handleReply(rp step.Reply, b []byte) {
 		}
 	} else {
 		cw.out.Replies["answered"]++
+		cw.count(judgedRegisters, false) // until checkFinalState has passed
 		c.Ended, c.High = cw.clock, cw.internals().Vitals().Expiry
 		c.Code, c.Text, c.Value, c.N = rp.Code, rp.Text, string(b), rp.N
 		if c.In.Cmd == command.GetRange && len(b) == 0 {

@@ -21,6 +21,7 @@ type collectionWorkload struct {
 	*env
 	model   *replicaModel
 	scripts *scriptChecker
+	pages   *pageTracker
 
 	generator collectionGenerator
 	histories []*collectionHistory
@@ -41,15 +42,15 @@ type collectionHistory struct {
 	oracle.CollectionHistory
 	db       kv.DB // the first database
 	keys     []Key
-	used     oracle.KeySet // the stored keys that calls may have named
-	usedKeys []Key         // the same
-	swapped  bool          // SWAPDB was sent
-	filled   int           // keys that have got their first members
-	unknowns int           // writes of unknown outcome
+	used     oracle.KeySet     // the stored keys that calls may have named
+	usedKeys []Key             // the same
+	swapped  bool              // SWAPDB was sent
+	filled   int               // keys that have got their first members
+	sent     []*collectionCall // including those after a cut
+	unknowns int               // writes of unknown outcome
 
-	cut       bool // a fault may have undone an acknowledged write, so later calls are not checked
-	keysLost  bool // a fault may have brought back a record whose pages were deleted
-	pagesLost bool // a fault may have destroyed pages of its keys
+	cut      bool // a fault may have undone an acknowledged write, so later calls are not checked
+	keysLost bool // a fault may have brought back a record whose pages were deleted
 }
 
 type collectionCall struct {
@@ -60,6 +61,7 @@ type collectionCall struct {
 	deadline int64         // before which a blocking command must not time out, in milliseconds
 	snapshot *snapshotRead // nil unless the reply is a snapshot
 	reply    string        // why it has no answer
+	excused  bool          // it ended after its history was cut
 	lost     bool          // it needed a page that is lost
 }
 
@@ -246,7 +248,7 @@ func (cw *collectionWorkload) send(h *collectionHistory, client int, form reques
 	for i := range list {
 		cw.markUsed(h, &list[i])
 	}
-	if cw.pending = append(cw.pending, c); !h.cut {
+	if cw.pending, h.sent = append(cw.pending, c), append(h.sent, c); !h.cut {
 		h.Calls = append(h.Calls, c.CollectionCall)
 	}
 	in := cw.buildInput(c)

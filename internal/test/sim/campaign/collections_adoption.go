@@ -10,28 +10,40 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 )
 
-// The loss of the journal undoes recent writes, so it cuts the histories. But it damages no tree, unless a
+// The loss of the journal undoes recent writes, so it cuts their histories. But it damages no tree, unless a
 // server has lost a record too: with its volume, with its place in the layout, or as a collected tombstone.
 
-// onEvent handles the adoption that follows the loss of a journal, and the store's own reports of lost
-// records.
-func (pc *pageChecker) onEvent(ev *step.Event) {
-	switch {
-	case (ev.Kind == step.EventAdopted || ev.Kind == step.EventNothingToAdopt) && pc.model.adopting:
-		pc.excuseAdoption()
-		for _, r := range pc.order {
-			pc.markPresent(r)
-			if ev.Kind == step.EventAdopted && pc.w.Config.GiveUp != 0 && r.newest.Version.Epoch() >= uint64(ev.N) {
-				r.written, r.newest = false, kv.Head{} // only the destroyed volumes knew this epoch, so it recurs
+// excuseJournal excuses the keys whose state depends on the journal. Call it before and after the router's
+// volume is replaced.
+func (pc *pageChecker) excuseJournal() {
+	for _, h := range pc.workload.histories {
+		for _, k := range h.usedKeys {
+			if h.swapped || pc.needsJournal(&k) {
+				pc.excuseKey(h, &k)
 			}
 		}
-	case ev.Kind == step.EventLost && ev.DB.Hidden() && len(pc.damaged) == 0 && !pc.anyHistoryCut():
-		pc.failf("NOLOSS", "", "a hidden record was reported lost, but no injected fault allows that")
+	}
+	for _, r := range pc.order {
+		if pc.hint(&r.Key).Head.Exists() {
+			pc.excuseLoss(&r.Key, kv.Head{})
+		}
 	}
 }
 
-// excuseAdoption records the trees that the servers alone cannot have whole.
-func (pc *pageChecker) excuseAdoption() {
+// needsJournal reports whether the servers alone may not know a key's newest record, flush or placement.
+func (pc *pageChecker) needsJournal(k *Key) bool {
+	hint, holders := pc.hint(k), pc.w.Holders(k.partition())
+	first := pc.w.Servers[holders[0]].DurableHead(k.DB, k.Name)
+	return hint.Head.Exists() || pc.model.resized || pc.model.shifted.Has(k.partition()) ||
+		slices.ContainsFunc(holders, func(n placement.Server) bool {
+			srv := pc.w.Servers[n]
+			return srv.DurableHead(k.DB, k.Name) != first || srv.DurableFlush(k.DB).Less(hint.Flushed)
+		})
+}
+
+// excuseAdoption records the trees that the servers alone cannot have whole, at the end of an adoption that a
+// fault has forced.
+func (pc *pageChecker) excuseAdoption(ev *step.Event) {
 	for _, r := range pc.order {
 		if pc.damaged[r.name.Tree] || r.newest.Kind != kv.Live {
 			continue
@@ -42,12 +54,11 @@ func (pc *pageChecker) excuseAdoption() {
 		}
 	}
 	for _, h := range pc.workload.histories {
-		pc.workload.cutHistory(h)
 		held := map[tree.ID]bool{}
 		for i := range h.usedKeys {
 			k := &h.usedKeys[i]
 			head, _ := pc.newestDurable(k, true)
-			if head.Kind != kv.Live || head.Type == kv.TypeString {
+			if !h.cut || head.Kind != kv.Live || head.Type == kv.TypeString {
 				continue
 			}
 			// An older record has returned, or the source of a RENAME.
@@ -56,6 +67,12 @@ func (pc *pageChecker) excuseAdoption() {
 				pc.loseTree(id)
 			}
 			held[id] = true
+		}
+	}
+	for _, r := range pc.order {
+		pc.markPresent(r)
+		if ev.Kind == step.EventAdopted && pc.w.Config.GiveUp != 0 && r.newest.Version.Epoch() >= uint64(ev.N) {
+			r.written, r.newest = false, kv.Head{} // only the destroyed volumes knew this epoch, so it recurs
 		}
 	}
 }

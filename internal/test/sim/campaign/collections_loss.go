@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/coord/pages"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
 )
 
@@ -45,7 +47,8 @@ type hiddenRecord struct {
 	written  bool    // a server was sent its content
 	lostCopy bool    // a server that had it has lost its volume
 	content  []byte
-	children []tree.ID // of an inner page
+	children []tree.ID   // of an inner page
+	listed   []pages.Key // by any version of an anchor
 }
 
 func newPageTracker(e *env, model *replicaModel, workload *collectionWorkload) *pageTracker {
@@ -85,6 +88,8 @@ func (pt *pageTracker) Writing(w *replica.Write) {
 	}
 	if pt.markPresent(r); w.DB == kv.Pages {
 		pt.setContent(r, w.Value)
+	} else {
+		r.listed = append(r.listed, pages.AnchorKeys(bytes.Clone(w.Value))...)
 	}
 }
 
@@ -153,13 +158,15 @@ func (pt *pageTracker) LosingVolume(n placement.Server, older serverdisk.Volume)
 	for _, h := range pt.workload.histories {
 		for i := range h.usedKeys {
 			if endangered(&h.usedKeys[i]) {
-				pt.loseKeys(h)
+				h.keysLost = true
+				pt.excuseKey(h, &h.usedKeys[i])
 			}
 		}
 	}
 	for _, r := range pt.order {
 		r.lostCopy = r.lostCopy || pt.w.Servers[n].DurableHead(r.DB, r.Name).Kind == kv.Live || pt.w.Servers[n].Unsynced()
-		if !pt.damaged[r.name.Tree] && pt.w.Holds(r.partition(), n) && endangered(&r.Key) {
+		if pt.w.Holds(r.partition(), n) && endangered(&r.Key) {
+			pt.excuseLoss(&r.Key, r.newest)
 			pt.loseTree(r.name.Tree)
 		}
 		if older != nil && older.Head(r.DB, r.Name).Kind == kv.Live {
@@ -186,31 +193,38 @@ func (pt *pageTracker) LosingPower(n placement.Server) {
 	for _, h := range pt.workload.histories {
 		for _, k := range h.usedKeys {
 			if now, _ := srv.Store().Head(k.DB, k.Name); now != srv.DurableHead(k.DB, k.Name) {
-				pt.workload.cutHistory(h)
+				pt.excuseKey(h, &k)
 			}
 		}
 	}
 }
 
-func (pt *pageTracker) anyHistoryCut() bool {
-	for _, h := range pt.workload.histories {
-		if h.cut {
-			return true
-		}
-	}
-	return false
-}
-
-func (pt *pageTracker) loseKeys(h *collectionHistory) {
-	h.keysLost, h.pagesLost = true, true
+// excuseKey allows the loss of a key's records so far. It cuts the key's history, because commands carry the
+// effect to the other keys there.
+func (pt *pageTracker) excuseKey(h *collectionHistory, k *Key) {
+	pt.excuseLoss(k, pt.sent[storedKey{k.DB, string(k.Name)}])
 	pt.workload.cutHistory(h)
 }
 
-// loseTree allows the error for a lost page in all histories so far, since no record may name the tree yet.
 func (pt *pageTracker) loseTree(id tree.ID) {
 	pt.tracef("tree %x may be damaged", id)
 	pt.damaged[id] = true
-	for _, h := range pt.workload.histories {
-		h.pagesLost = true
+}
+
+// mayLackPages reports whether one of a history's keys in set may hold a damaged tree.
+func (pt *pageTracker) mayLackPages(h *collectionHistory, set oracle.KeySet) bool {
+	if h.swapped {
+		set |= set.Swapped()
 	}
+	inSet := func(listed pages.Key) bool {
+		i := slices.IndexFunc(h.keys, func(k Key) bool { return k.DB == listed.DB && bytes.Equal(k.Name, listed.Name) })
+		return i >= 0 && set>>i&1 == 1
+	}
+	return h.keysLost || slices.ContainsFunc(pt.order, func(r *hiddenRecord) bool {
+		if r.DB != kv.Anchors || !pt.damaged[r.name.Tree] {
+			return false
+		}
+		buffered := pt.hint(&r.Key).Value
+		return slices.ContainsFunc(r.listed, inSet) || len(buffered) > 0 && slices.ContainsFunc(pages.AnchorKeys(buffered), inSet)
+	})
 }

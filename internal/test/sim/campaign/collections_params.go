@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/tree"
@@ -59,18 +58,13 @@ func (p *Params) describeCollections() string {
 		p.Config.Trees, p.Config.CollectMillis, p.Scripts, p.BusyMillis, p.Config.ScriptMillis, p.Config.TxnBytes)
 }
 
-// addCollections creates the components that follow the collection workload, and puts them before the other
-// observers.
+// addCollections creates the components that follow the collection workload.
 func (r *run) addCollections() {
 	r.pages = &pageChecker{
 		pageTracker: newPageTracker(r.env, r.model, r.collections), values: map[kv.Head][]byte{}, holders: map[tree.ID]treeHolder{},
 	}
 	r.w.Disks = r.pages
-	r.servers.pages = r.pages.pageTracker
-	r.w.OnEvent = func(ev step.Event) {
-		r.pages.onEvent(&ev)
-		r.onEvent(ev)
-	}
+	r.servers.pages, r.collections.pages, r.router.pages = r.pages.pageTracker, r.pages.pageTracker, r.pages
 	if r.p.Collections && !r.p.ListsAllPartitions {
 		r.w.Config.KnownEmpty = r.pages.isEmpty
 	}

@@ -50,6 +50,7 @@ func (cw *collectionWorkload) handleReply(rp *step.Reply, b []byte) bool {
 	default:
 		cw.recordAnswer(c, r)
 	}
+	c.excused = c.history.cut
 	cw.pending = slices.Delete(cw.pending, at, at+1)
 	if cw.out.Replies["on collections: "+cmp.Or(c.reply, "answered")]++; cw.trace {
 		cw.tracef("%s %s%s", c, c.reply, r.Text)
@@ -61,7 +62,7 @@ func (cw *collectionWorkload) handleReply(rp *step.Reply, b []byte) bool {
 func (c *collectionCall) refuse(clock int64) { c.NoEffect, c.Unknown, c.Ended = true, false, clock }
 
 func (cw *collectionWorkload) recordLostPage(c *collectionCall) {
-	if !c.history.pagesLost {
+	if !cw.pages.mayLackPages(c.history, c.Keys()) {
 		cw.failf("NOLOSS", "", "a page is reported lost, but no injected fault allows that: %s", c)
 	}
 	cw.cover(statePageLost)

@@ -53,7 +53,9 @@
 // A quarter of these runs end with a churn under a data limit, in which garbage must cause no eviction and no
 // refusal (churn.go).
 //
-// Faults are not skipped for the sake of collections. If one may have destroyed all replicas of a page,
-// commands may fail with the error for a lost page, but their replies must still be right. If it may have
-// destroyed a key's own record, the replies until then are checked, and the clients continue with new keys.
+// # Excuses
+//
+// Faults are not skipped for the sake of collections. Instead, the injector excuses the records that it may
+// have destroyed (excuses.go). Commands on the key of such a page may fail with the error for a lost page.
+// If it is a key's own record, the key's history ends there, and the clients continue with new keys.
 package campaign

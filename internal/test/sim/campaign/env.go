@@ -20,6 +20,7 @@ type env struct {
 	clock   int64          // logical clock that orders calls and replies
 	tag     uint64         // of the latest request
 	healing bool           // the steps are over, and the run is ending all faults
+	excuses []excuse
 
 	out   Outcome
 	log   strings.Builder
@@ -63,16 +64,6 @@ func (e *env) flushTrace() {
 
 // now returns the monotonic time in milliseconds.
 func (e *env) now() int64 { return e.w.Now().Mono / 1e6 }
-
-// firstKeyIn returns the name of the plan's first key in p, or "".
-func (e *env) firstKeyIn(p dbPartition) string {
-	for i := range e.p.Keys {
-		if k := &e.p.Keys[i]; (dbPartition{k.DB, k.partition()}) == p {
-			return string(k.Name)
-		}
-	}
-	return ""
-}
 
 // replicasConnected reports whether the router has a session with every server of a key.
 func (e *env) replicasConnected(key int) bool {

@@ -20,6 +20,7 @@ func (si *serverInjector) corruptValue(n, key int) bool {
 	corrupted := srv.Store().Corrupt(k.DB, k.Name)
 	if corrupted {
 		si.cover(stateCorrupted)
+		si.excuseCorruption(k)
 	}
 	return corrupted
 }
@@ -67,6 +68,11 @@ func (si *serverInjector) damageFile(s *Step) bool {
 		srv.Kill() // the store would not converge until a client deletes the collection
 	case err == nil && (srv.Durable() >= confirmed || si.model.rollbackIsDetected(s.Server, srv.Durable())):
 		si.cover(stateDamagedOpened)
+		for _, k := range si.p.Keys {
+			if srv.IsCorrupt(k.DB, k.Name) {
+				si.excuseCorruption(&k)
+			}
+		}
 		return true
 	case err == nil: // indistinguishable from a loss of unsynced writes
 		srv.Kill()

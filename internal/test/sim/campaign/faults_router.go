@@ -51,6 +51,7 @@ type routerInjector struct {
 	allowedLoss *lossAllowance
 	timed       *timedFaults
 	servers     *serverInjector
+	pages       *pageChecker
 
 	starts  int            // router starts so far, in runs that rotate durability
 	backup  *journalBackup // nil if there is none
@@ -133,6 +134,7 @@ func (ri *routerInjector) corruptJournal(s *Step) bool {
 		if !h.Newer(ri.w.Servers[n].DurableHead(k.DB, k.Name)) {
 			ri.cover(stateJournalCorrupted)
 			ri.model.corruptOnMember[h] = ri.group != nil
+			ri.excuseCorruption(k)
 			return ri.w.Router.CorruptRecord(k.DB, k.Name)
 		}
 	}

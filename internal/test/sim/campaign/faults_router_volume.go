@@ -119,8 +119,10 @@ func (ri *routerInjector) replaceVolume(s *Step, change func()) bool {
 	mark := ri.internals().Vitals().Expiry
 	ri.killRouter(s.Amount-1, int(s.Roll>>22%5))
 	ri.allowedLoss.allowLoss(func() {
+		ri.pages.excuseJournal()
 		change()
 		ri.destroyGivenUp()
+		ri.pages.excuseJournal()
 	})
 	if behind := mark + ri.internals().Apart() - ri.w.Now().Wall; behind > 0 {
 		ri.w.JumpWall(behind) // the expiry watermark is lost too, so a clock behind it would be a double fault
@@ -229,11 +231,12 @@ func (ri *routerInjector) startCore(hint string, begin func() error) {
 }
 
 // onAdopted ends the period of allowed loss. From now on each key must have its newest surviving record.
-func (ri *routerInjector) onAdopted(kind step.EventKind) {
+func (ri *routerInjector) onAdopted(ev *step.Event) {
 	if !ri.model.adopting {
 		return
 	}
-	if kind == step.EventAdopted {
+	ri.pages.excuseAdoption(ev)
+	if ev.Kind == step.EventAdopted {
 		if ri.lost {
 			ri.cover(stateLostAdopted)
 		} else {

@@ -146,7 +146,7 @@ func (pc *pageChecker) checkFieldsPurged(hl *healer) {
 	}
 	pc.await(hl, "an expired field is still stored", func() bool {
 		return !slices.ContainsFunc(pc.workload.histories, func(h *collectionHistory) bool {
-			return !h.pagesLost && slices.ContainsFunc(h.usedKeys, hasExpiredField)
+			return slices.ContainsFunc(h.usedKeys, hasExpiredField) && !pc.mayLackPages(h, h.used)
 		})
 	})
 }

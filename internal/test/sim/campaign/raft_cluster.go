@@ -102,7 +102,6 @@ func (r *run) runRaftStep(i int, s *Step) {
 // countRaftStates counts the states that the raft group reached.
 func (r *run) countRaftStates() {
 	c := &r.group.Counts
-	r.out.RaftGroup = true
 	for s, n := range map[state]int{
 		stateTwoCores: c.SplitBrainRequests, stateTakeover: c.Failovers, stateMemberWiped: c.Wiped, stateMemberRefused: c.Refused,
 		stateStepDown: c.StepDowns, stateSnapshot: c.Snapshots,

@@ -82,7 +82,7 @@ func tailForKey(lines []string, key string, limit int) []string {
 	return kept[max(0, len(kept)-limit):]
 }
 
-// PrintTotals prints a campaign's counts of faults, rare states and replies.
+// PrintTotals prints a campaign's counts of faults, rare states and replies, and its shares.
 func PrintTotals(w io.Writer, t *Totals) {
 	t.Faults.print(w)
 	for s, n := range t.Seen {
@@ -91,6 +91,8 @@ func PrintTotals(w io.Writer, t *Totals) {
 	for _, k := range slices.Sorted(maps.Keys(t.Replies)) {
 		fmt.Fprintf(w, "%10d  calls: %s\n", t.Replies[k], k)
 	}
-	fmt.Fprintf(w, "%10d  runs with three routers, in %d of which two received requests as leader at once\n", t.RaftRuns, t.TwoCoreRuns)
-	fmt.Fprintf(w, "%10d  runs in which fewer than %d calls were answered\n", t.Vacuous, minAnsweredCalls)
+	fmt.Fprintf(w, "\n%10s %6s %10s\n", "share", "floor", "of")
+	for s, n := range t.tallies {
+		fmt.Fprintf(w, "%8.1f %% %4.0f %% %10d  %s\n", n.percent(), floors[s].percent, n.whole, floors[s].name)
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/test/sim"
@@ -18,13 +19,13 @@ import (
 
 // Outcome is the result of one run.
 type Outcome struct {
-	Failure   *Failure // nil if all checks passed
-	Seen      [states]uint32
-	Replies   map[string]int
-	Faults    []FaultAttempt
-	RaftGroup bool   // the run had three routers
-	Trace     string // empty unless tracing was requested
-	Hash      uint64 // of the trace
+	Failure *Failure // nil if all checks passed
+	Seen    [states]uint32
+	Replies map[string]int
+	Faults  []FaultAttempt
+	Trace   string // empty unless tracing was requested
+	Hash    uint64 // of the trace
+	tallies [shares]tally
 }
 
 // Failure is a violation of one of the store's promises.
@@ -114,6 +115,7 @@ func (r *run) execute(play func()) {
 		if r.group != nil {
 			r.countRaftStates()
 		}
+		r.countRun()
 		r.w.Close()
 		r.closeEngine()
 		r.closeJournal()
@@ -131,14 +133,14 @@ func newRun(p *Plan, trace bool) *run {
 	r := &run{env: e}
 	r.calls = newCallLog(e)
 	r.model = newReplicaModel(e)
-	r.liveness = newLivenessChecker(e, r.calls)
+	r.scripts = &scriptChecker{env: e, kills: map[uint64]bool{}}
+	r.liveness = newLivenessChecker(e, r.calls, r.scripts)
 	r.expiry = &expiryChecker{env: e, calls: r.calls}
 	r.expired, r.size = newExpiredChecker(e), &sizeChecker{env: e}
-	r.scripts = &scriptChecker{env: e, kills: map[uint64]bool{}}
 	r.collections = newCollectionWorkload(e, r.model, r.scripts)
 	r.clients = newClientWorkload(e, r.calls, r.model, r.liveness, r.expiry, r.collections, r.scripts)
 	r.durability = &durabilityChecker{env: e, calls: r.calls, model: r.model}
-	r.allowedLoss = newLossAllowance(e, r.calls, r.model, r.durability)
+	r.allowedLoss = &lossAllowance{env: e, calls: r.calls, model: r.model, durability: r.durability, survivors: map[int]kv.Head{}}
 	r.invariants = newInvariantChecker(e, r.calls, r.liveness, r.expiry, r.collections, r.durability)
 	r.timed = newTimedFaults(e, r.liveness)
 	r.network = &networkInjector{env: e, liveness: r.liveness, clients: r.clients, timed: r.timed}
@@ -158,7 +160,7 @@ func newRun(p *Plan, trace bool) *run {
 		env: e, calls: r.calls, model: r.model, clients: r.clients,
 		invariants: r.invariants, timed: r.timed, router: r.router, splitBrain: r.splitBrain, scripts: r.scripts,
 	}
-	r.final = &finalChecker{env: e, calls: r.calls, model: r.model, allowedLoss: r.allowedLoss}
+	r.final = &finalChecker{env: e, calls: r.calls, model: r.model}
 	for i := range r.clients.connIDs {
 		r.clients.connect(i)
 	}
@@ -188,7 +190,7 @@ func (r *run) configureWorld() {
 		r.collections.recordChanges(e)
 	}
 	r.w.OnBroken, r.w.OnDiskError = r.onLinkBroken, r.onDiskError
-	r.w.OnApplied, r.w.OnRecord = r.onApplied, r.onRecord
+	r.w.OnApplied, r.w.OnRecord, r.w.OnHint = r.onApplied, r.onRecord, r.invariants.uncollapsed.reset
 }
 
 func (r *run) boot() {
@@ -253,38 +255,22 @@ func (r *run) onEvent(ev step.Event) {
 	switch ev.Kind {
 	case step.EventServerReady:
 		r.liveness.sessions[ev.Server]++
-		r.invariants.stepsWithoutServer = 0
 		r.model.onSessionStart(ev.Server)
-	case step.EventServerWiped:
-		r.invariants.stepsWithoutServer = 0 // records that only this volume held are buffered again, if the journal has them
 	case step.EventServerRolledBack:
-		r.invariants.stepsWithoutServer = 0
 		r.model.onRollback(ev.Server)
 	case step.EventAdopted, step.EventNothingToAdopt:
-		r.invariants.stepsWithoutServer = 0 // an older journal's records are buffered again, even beyond the cap
-		r.router.onAdopted(ev.Kind)
+		r.router.onAdopted(&ev)
 	case step.EventLost:
-		if r.allowedLoss.lossyPartitions[dbPartition{ev.DB, ev.Partition}] || ev.DB >= collectionDB {
-			return
-		}
-		r.failf("NOLOSS", r.firstKeyIn(dbPartition{ev.DB, ev.Partition}), "a record was reported lost, but no injected fault allows that")
+		r.checkLossReport(&ev)
 	case step.EventConverged, step.EventDiverged:
 		r.invariants.checkVerifiedAt(ev.N)
-	case step.EventPause:
-		r.liveness.routerDoubtAt = r.now()
 	case step.EventServerSlow:
 		if ev.N > 0 {
 			r.cover(stateLags)
 		}
 	case step.EventHinted:
 		r.liveness.hints++
-		r.invariants.uncollapsed.reset(ev.Partition)
-	case step.EventCollapsed:
-		r.invariants.uncollapsed.reset(ev.Partition)
-	case step.EventFlush:
-		r.expired.flushed[ev.DB] = ev.Version
-		r.coverServersDown(ev.Kind)
-	case step.EventServerDown:
+	case step.EventFlush, step.EventServerDown:
 		r.coverServersDown(ev.Kind)
 	}
 }

@@ -20,14 +20,12 @@ type Options struct {
 
 // Totals accumulates the outcomes of a campaign.
 type Totals struct {
-	Seeds       uint64
-	Faults      FaultCounts
-	RaftRuns    uint64 // runs with three routers
-	TwoCoreRuns uint64 // those runs in which two cores had requests at the same time
-	Vacuous     uint64 // runs with too few successful calls to prove anything
-	Seen        [states]uint64
-	Replies     map[string]int
-	Failures    []FailedSeed
+	Seeds    uint64
+	Faults   FaultCounts
+	Seen     [states]uint64
+	Replies  map[string]int
+	Failures []FailedSeed
+	tallies  [shares]tally
 }
 
 // FailedSeed is a seed and its failure.
@@ -44,16 +42,6 @@ func (t *Totals) Reached() (n int) {
 		}
 	}
 	return n
-}
-
-// Missing returns the names of the rare states that no run reached.
-func (t *Totals) Missing() (names []string) {
-	for s, c := range t.Seen {
-		if c == 0 {
-			names = append(names, StateNames[s])
-		}
-	}
-	return names
 }
 
 // countFailures returns the number of violations of promise, or of any promise if it is empty.
@@ -132,24 +120,18 @@ func runSeed(seed uint64) *Outcome {
 	return out
 }
 
-// minAnsweredCalls is the number of successful calls below which a run counts as vacuous.
-const minAnsweredCalls = 10
-
 func (t *Totals) add(seed uint64, out *Outcome) {
 	t.Seeds++
 	t.Faults.add(out.Faults)
-	if out.RaftGroup {
-		t.RaftRuns++
-		t.TwoCoreRuns += uint64(min(1, out.Seen[stateTwoCores]))
+	for s, n := range out.tallies {
+		sum := t.tallies[s]
+		t.tallies[s] = tally{sum.part + n.part, sum.whole + n.whole, sum.runs + min(1, n.whole)}
 	}
 	for s, n := range out.Seen {
 		t.Seen[s] += uint64(n)
 	}
 	for k, n := range out.Replies {
 		t.Replies[k] += n
-	}
-	if out.Replies["answered"] < minAnsweredCalls {
-		t.Vacuous++
 	}
 	if out.Failure != nil {
 		t.Failures = append(t.Failures, FailedSeed{seed, out.Failure})

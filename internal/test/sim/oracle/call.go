@@ -35,7 +35,7 @@ type Call struct {
 
 	Ahead  int // calls on its key that were in flight at the request
 	Before int // calls on its key sent by then, including this one
-	Linked int // sessions that its key's servers had had by then; 0 if one of them was disconnected
+	Linked int // sum of the link IDs of its key's servers; 0 if one of them was disconnected
 
 	Repeats bool // it writes a value that the key may have had before; all other written values are unique
 

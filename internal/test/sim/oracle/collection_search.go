@@ -57,7 +57,8 @@ func (c *CollectionCall) namedKeys() (set KeySet) {
 	return set
 }
 
-func (c *CollectionCall) keys() (set KeySet) {
+// Keys returns the keys that the call may touch.
+func (c *CollectionCall) Keys() (set KeySet) {
 	for i := range c.Statements {
 		set |= c.Statements[i].Keys()
 	}
@@ -79,8 +80,8 @@ func (c *CollectionCall) String() string {
 		return fmt.Sprintf("%s → aborted [%d-%d]", text, c.Began, c.Ended)
 	case c.Answers == nil:
 		return text
-	case c.Writes() && c.keys()&c.Unannounced != 0:
-		text += fmt.Sprintf(" (keys %#x unannounced)", c.keys()&c.Unannounced)
+	case c.Writes() && c.Keys()&c.Unannounced != 0:
+		text += fmt.Sprintf(" (keys %#x unannounced)", c.Keys()&c.Unannounced)
 	}
 	return fmt.Sprintf("%s → %s [%d-%d]", text, strings.Join(c.Answers, "; "), c.Began, c.Ended)
 }
@@ -108,7 +109,7 @@ func (h *CollectionHistory) CheckLinearizable() error {
 		if c.NoEffect || c.Unknown && !c.Writes() {
 			continue
 		}
-		s.calls = append(s.calls, searchCall{CollectionCall: c, keys: c.keys(), maxValue: h.MaxValue, excused: h.excusesAbort(c)})
+		s.calls = append(s.calls, searchCall{CollectionCall: c, keys: c.Keys(), maxValue: h.MaxValue, excused: h.ExcusesAbort(c)})
 		if !c.Unknown {
 			left++
 		}
@@ -151,9 +152,9 @@ func splitBlockingPops(calls []*CollectionCall) (split []*CollectionCall) {
 	return split
 }
 
-// excusesAbort reports whether a write that failed, and so has no position in the order, may have aborted the
+// ExcusesAbort reports whether a write that failed, and so has no position in the order, may have aborted the
 // transaction c. Such a write overlaps with the time from WATCH to c's end.
-func (h *CollectionHistory) excusesAbort(c *CollectionCall) bool {
+func (h *CollectionHistory) ExcusesAbort(c *CollectionCall) bool {
 	if !c.Aborted {
 		return false
 	}
@@ -162,7 +163,7 @@ func (h *CollectionHistory) excusesAbort(c *CollectionCall) bool {
 			continue
 		}
 		excused := slices.ContainsFunc(h.Calls, func(o *CollectionCall) bool {
-			return (o.Unknown || o.NoEffect || o.Starved) && o.Writes() && o.Began < c.Ended && o.Ended > watch.Began && o.keys()&watch.keys() != 0
+			return (o.Unknown || o.NoEffect || o.Starved) && o.Writes() && o.Began < c.Ended && o.Ended > watch.Began && o.Keys()&watch.Keys() != 0
 		})
 		if excused || !watch.AddsWatch {
 			return excused
@@ -217,7 +218,7 @@ type searchCall struct {
 	maxValue int64
 	follows  []int // the calls of its pipeline that must take effect first
 	precedes bool  // another call follows it
-	excused  bool  // see excusesAbort
+	excused  bool  // see ExcusesAbort
 }
 
 type collectionSearch struct {

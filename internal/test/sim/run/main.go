@@ -33,9 +33,6 @@ var (
 	bug      = flag.String("bug", "", "activate this planted bug; needs a build with planted bugs (go doc ./internal/test/planted)")
 )
 
-// coverageSeeds is the campaign size from which an unreached rare state or fault is a failure.
-const coverageSeeds = 2000
-
 func main() {
 	flag.Parse()
 	if err := planted.Plant(planted.Bug(*bug)); err != nil {
@@ -140,20 +137,11 @@ func runCampaign() int {
 	for _, f := range t.Failures[:min(len(t.Failures), *shrunk)] { // last, because shrinking is slow
 		fmt.Printf("\n%s\n", campaign.Report(f))
 	}
-	complete := t.Seeds >= coverageSeeds && !*raftOnly
-	if rare := t.Faults.RarelyApplied(t.Seeds); len(rare) > 0 && complete {
-		fmt.Printf("\nfaults applied less than once in %d seeds: %q\n", campaign.SeedsPerFault, rare)
-		return 1
+	shortfalls := o.Shortfalls(t)
+	for _, text := range shortfalls {
+		fmt.Println(text)
 	}
-	if missing := t.Missing(); len(missing) > 0 && complete {
-		fmt.Printf("\nnever reached: %q\n", missing)
-		return 1
-	}
-	if *seeds >= coverageSeeds && t.TwoCoreRuns*10 < t.RaftRuns {
-		fmt.Println("\ntoo few runs with three routers had two that received requests as leader at once")
-		return 1
-	}
-	if len(t.Failures) > 0 || t.Vacuous*10 > t.Seeds {
+	if len(t.Failures)+len(shortfalls) > 0 {
 		return 1
 	}
 	return 0

@@ -1,0 +1,111 @@
+package campaign
+
+import (
+	"fmt"
+	"math"
+)
+
+// share names a ratio that shows how much a campaign has proved.
+type share int
+
+const (
+	judgedRegisters share = iota
+	judgedTransactions
+	judgedCollections
+	judgedRelaxed
+	judgedDeadlines
+	judgedRefusals
+	answeredCollections
+	productionRuns
+	twoCoreRuns
+	busyRuns
+	shares
+)
+
+// floors has the lowest percentage of each share. A call is not judged if it is excused, or if the search
+// gave up on its history.
+var floors = [shares]struct {
+	percent float64
+	name    string
+}{
+	judgedRegisters:     {97, "replies on single keys judged for linearizability"},
+	judgedTransactions:  {90, "replies to transactions, scripts and multi-key commands judged, with full durability"},
+	judgedCollections:   {90, "other replies on collections judged, with full durability"},
+	judgedRelaxed:       {80, "replies of these two kinds judged, with relaxed durability"},
+	judgedDeadlines:     {10, "replies of a single router on single keys judged for their deadline"},
+	judgedRefusals:      {7, "replies of a single router on single keys judged for a needless refusal"},
+	answeredCollections: {60, "transactions and calls on collections that were answered, and not refused"},
+	productionRuns:      {20, "runs with three routers, collections and two replicas"},
+	twoCoreRuns:         {10, "runs with three routers in which two received requests as leader at once"},
+	busyRuns:            {90, "runs with at least 10 answered calls"},
+}
+
+// fullSeeds is the size from which a campaign must reach every floor, rare state and fault.
+const fullSeeds = 2000
+
+// tally counts the cases of a share, and the runs that had any.
+type tally struct{ part, whole, runs int }
+
+func (t tally) percent() float64 { return 100 * float64(t.part) / float64(max(1, t.whole)) }
+
+// count adds a case to a share, and returns holds.
+func (e *env) count(s share, holds bool) bool {
+	t := &e.out.tallies[s]
+	if t.whole++; holds {
+		t.part++
+	}
+	return holds
+}
+
+// countJudged adds the calls of a collection history to the shares. decided is false if the search gave up.
+func (e *env) countJudged(h *collectionHistory, decided bool) {
+	for _, c := range h.sent {
+		s := judgedCollections
+		if keys := c.Keys(); e.relaxedDurability() {
+			s = judgedRelaxed
+		} else if c.form == asTransaction || c.form == asScript || c.form == asProgram || keys&(keys-1) != 0 {
+			s = judgedTransactions
+		} else if !e.p.Collections {
+			s = judgedRegisters
+		}
+		if e.count(answeredCollections, c.Answers != nil || c.Aborted) || c.lost {
+			e.count(s, decided && !c.excused && !c.lost && !h.ExcusesAbort(c.CollectionCall))
+		}
+	}
+}
+
+// countRun adds a finished run to the shares of runs.
+func (e *env) countRun() {
+	e.count(productionRuns, e.p.RaftGroup && e.p.Collections && e.p.Duplication == 1)
+	e.count(busyRuns, e.out.Replies["answered"] >= 10)
+	if e.p.RaftGroup {
+		e.count(twoCoreRuns, e.out.Seen[stateTwoCores] > 0)
+	}
+}
+
+// Shortfalls describes each way in which a campaign has proved too little.
+func (o Options) Shortfalls(t *Totals) (list []string) {
+	full := t.Seeds >= fullSeeds
+	for s, n := range t.tallies {
+		floor := floors[s].percent
+		if !full { // allow three standard errors: the share of one run has a deviation of at most 50 points
+			floor -= 150 / math.Sqrt(float64(n.runs))
+		}
+		singleRouter := share(s) == judgedRelaxed || share(s) == judgedDeadlines || share(s) == judgedRefusals
+		if n.percent() < floor && !(o.RaftOnly && singleRouter) {
+			list = append(list, fmt.Sprintf("%.1f %% is below the floor of %.0f %%: %s", n.percent(), floors[s].percent, floors[s].name))
+		}
+	}
+	if !full || o.RaftOnly {
+		return list
+	}
+	for _, kind := range t.Faults.RarelyApplied(t.Seeds) {
+		list = append(list, fmt.Sprintf("applied less than once in %d seeds: %s", SeedsPerFault, kind))
+	}
+	for s, n := range t.Seen {
+		if n == 0 {
+			list = append(list, "never reached: "+StateNames[s])
+		}
+	}
+	return list
+}

@@ -43,7 +43,7 @@ func (s *Server) losingVolume(older serverdisk.Volume) {
 func (w *World) observeJournalOp(op *journaldisk.Op) {
 	row := rows.ReadRow([]byte(op.Key), op.Value)
 	if row.Kind == rows.RowHint && w.OnHint != nil {
-		w.OnHint(kv.HashKey(row.DB, row.Key).Partition())
+		w.OnHint(row.Partition)
 	}
 	if row.Kind == rows.RowHint && w.Disks != nil && !op.Delete {
 		w.Disks.Hinting(row.DB, row.Key)

@@ -34,7 +34,7 @@ func (e *env) isExcused(k *Key, applies func(excuse) bool) bool {
 // record's partition and version.
 func (e *env) checkLossReport(ev *step.Event) {
 	if !slices.ContainsFunc(e.excuses, func(x excuse) bool {
-		return x.DB == ev.DB && x.partition() == ev.Partition && !x.lost.Less(ev.Version)
+		return !x.corrupt && x.DB == ev.DB && x.partition() == ev.Partition && !x.lost.Less(ev.Version)
 	}) {
 		e.failf("NOLOSS", "", "record %v of database %d was reported lost, but no injected fault allows that", ev.Version, ev.DB)
 	}

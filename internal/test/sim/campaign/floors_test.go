@@ -10,7 +10,7 @@ func TestFloors(t *testing.T) {
 		at := int(10 * floor.percent)
 		for n, want := range map[tally]bool{
 			{at, 1000, fullSeeds}: false, {at - 1, 1000, fullSeeds}: true, {0, 0, fullSeeds}: true,
-			{at - 1, 1000, 500}: false, {0, 1000, 500}: true, {0, 1000, 1}: false,
+			{at - 1, 1000, 1500}: false, {0, 1000, 1500}: true, {0, 1000, 1}: false,
 		} {
 			totals := Totals{Seeds: uint64(n.runs)}
 			totals.tallies[s] = n

@@ -18,7 +18,9 @@ type excuse struct {
 
 // excuseLoss allows the loss of a key's records up to newest. Later writes must survive.
 func (e *env) excuseLoss(k *Key, newest kv.Head) {
-	e.excuses = append(e.excuses, excuse{Key: *k, since: e.clock, lost: newer(newest, e.hint(k).Head).Version})
+	newest = newer(newest, e.hint(k).Head)
+	e.tracef("%q of database %d may be lost up to %v", k.Name, k.DB, newest.Version)
+	e.excuses = append(e.excuses, excuse{Key: *k, since: e.clock, lost: newest.Version})
 }
 
 func (e *env) excuseCorruption(k *Key) {
@@ -34,7 +36,7 @@ func (e *env) isExcused(k *Key, applies func(excuse) bool) bool {
 // record's partition and version.
 func (e *env) checkLossReport(ev *step.Event) {
 	if !slices.ContainsFunc(e.excuses, func(x excuse) bool {
-		return !x.corrupt && x.DB == ev.DB && x.partition() == ev.Partition && !x.lost.Less(ev.Version)
+		return !x.corrupt && x.DB == e.w.StoredDB(ev.DB) && x.partition() == ev.Partition && !x.lost.Less(ev.Version)
 	}) {
 		e.failf("NOLOSS", "", "record %v of database %d was reported lost, but no injected fault allows that", ev.Version, ev.DB)
 	}

@@ -22,30 +22,30 @@ func NewCommands(w io.Writer) Writer {
 func (c *commandWriter) Write(r *Record) error {
 	if r.DB != c.db {
 		c.db = r.DB
-		WriteCommand(c.w, "SELECT", strconv.Itoa(r.DB))
+		c.writeCommand("SELECT", strconv.Itoa(r.DB))
 	}
 	if r.Type == kv.TypeString {
 		return WriteSet(c.w, r)
 	}
 	key := string(r.Key)
-	WriteCommand(c.w, "DEL", key)
+	c.writeCommand("DEL", key)
 	var err error
 	if r.Type == kv.TypeStream {
 		err = c.writeStream(key, r.Members)
 	} else {
 		err = SplitIntoCommands(r.Type, key, r.Members, exportLimit, func(words []string, _ int) error {
-			WriteCommand(c.w, words...)
+			c.writeCommand(words...)
 			return c.stickyError()
 		})
 	}
 	if r.Expiry > 0 {
-		WriteCommand(c.w, "PEXPIREAT", key, strconv.FormatInt(r.Expiry, 10))
+		c.writeCommand("PEXPIREAT", key, strconv.FormatInt(r.Expiry, 10))
 	}
 	return err
 }
 
 func (c *commandWriter) WriteLibrary(source []byte) error {
-	WriteCommand(c.w, "FUNCTION", "LOAD", "REPLACE", string(source))
+	c.writeCommand("FUNCTION", "LOAD", "REPLACE", string(source))
 	return c.stickyError()
 }
 
@@ -58,42 +58,38 @@ var exportLimit = Limit{Members: 1000, Bytes: 64 << 10}
 
 func (c *commandWriter) Close() error { return c.w.Flush() }
 
-// WriteCommand writes a command in RESP. Errors are sticky in w, and surface at its next flush.
-func WriteCommand[T string | []byte](w *bufio.Writer, words ...T) {
-	writeHeader(w, '*', int64(len(words)))
-	for _, word := range words {
-		writeHeader(w, '$', int64(len(word)))
-		_, _ = w.WriteString(string(word))
-		_, _ = w.WriteString("\r\n")
-	}
+// writeCommand writes a command. Errors are sticky in c.w, and surface at its next flush.
+func (c *commandWriter) writeCommand(words ...string) {
+	_, _ = c.w.Write(AppendCommand(c.w.AvailableBuffer(), words...))
 }
 
-// WriteSet writes the command that sets a record's key.
+// AppendCommand appends a command in RESP.
+func AppendCommand(b []byte, words ...string) []byte {
+	return appendBulks(appendHeader(b, '*', int64(len(words))), words...)
+}
+
+// WriteSet writes the command that sets a record's key. It streams the value.
 func WriteSet(w *bufio.Writer, r *Record) error {
-	words := int64(3)
+	var options []string
 	if r.Expiry > 0 {
-		words = 5
+		options = []string{"PXAT", strconv.FormatInt(r.Expiry, 10)}
 	}
-	writeHeader(w, '*', words)
-	_, _ = w.WriteString("$3\r\nSET\r\n")
-	writeHeader(w, '$', int64(len(r.Key)))
-	_, _ = w.Write(r.Key)
-	_, _ = w.WriteString("\r\n")
-	writeHeader(w, '$', r.Size)
+	head := appendHeader(w.AvailableBuffer(), '*', int64(3+len(options)))
+	_, _ = w.Write(appendHeader(appendBulks(head, "SET", string(r.Key)), '$', r.Size))
 	if _, err := io.CopyN(w, r.Value, r.Size); err != nil {
 		return err
 	}
-	_, err := w.WriteString("\r\n")
-	if r.Expiry > 0 {
-		_, _ = w.WriteString("$4\r\nPXAT\r\n")
-		at := strconv.FormatInt(r.Expiry, 10)
-		writeHeader(w, '$', int64(len(at)))
-		_, err = w.WriteString(at + "\r\n")
-	}
+	_, err := w.Write(appendBulks(append(w.AvailableBuffer(), "\r\n"...), options...))
 	return err
 }
 
-func writeHeader(w *bufio.Writer, prefix byte, n int64) {
-	var b [24]byte
-	_, _ = w.Write(append(strconv.AppendInt(append(b[:0], prefix), n, 10), "\r\n"...))
+func appendBulks(b []byte, words ...string) []byte {
+	for _, word := range words {
+		b = append(append(appendHeader(b, '$', int64(len(word))), word...), "\r\n"...)
+	}
+	return b
+}
+
+func appendHeader(b []byte, kind byte, n int64) []byte {
+	return append(strconv.AppendInt(append(b, kind), n, 10), "\r\n"...)
 }

@@ -3,26 +3,39 @@ package dump
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/rdb"
 )
 
-var (
-	addCommands    = [...]string{kv.TypeList: "RPUSH", kv.TypeHash: "HSET", kv.TypeSet: "SADD", kv.TypeSortedSet: "ZADD"}
-	lengthCommands = [...]string{kv.TypeList: "LLEN", kv.TypeHash: "HLEN", kv.TypeSet: "SCARD", kv.TypeSortedSet: "ZCARD", kv.TypeStream: "XLEN"}
-)
-
-// LengthCommand returns the name of the command that counts the members of a collection.
-func LengthCommand(t kv.Type) string { return lengthCommands[t] }
-
-// WordsPerMember returns how many strings stand for one member in a command or a reply.
-func WordsPerMember(t kv.Type) int {
-	if t == kv.TypeHash || t == kv.TypeSortedSet {
-		return 2
-	}
-	return 1
+// Commands has the commands for one type of collection. The key is the first argument of each.
+type Commands struct {
+	Length string   // counts the members
+	read   []string // returns all members
+	Scan   string   // iterates with a cursor; a list and a stream are read by range instead
+	add    []string // the words before the key
+	// WordsPerMember is how many items of a reply stand for one member, without the expiry of a field.
+	WordsPerMember int
 }
+
+var commandsByType = [...]Commands{
+	kv.TypeList:      {"LLEN", []string{"LRANGE", "0", "-1"}, "", []string{"RPUSH"}, 1},
+	kv.TypeHash:      {"HLEN", []string{"HGETALL"}, "HSCAN", []string{"HSET"}, 2},
+	kv.TypeSet:       {"SCARD", []string{"SMEMBERS"}, "SSCAN", []string{"SADD"}, 1},
+	kv.TypeSortedSet: {"ZCARD", []string{"ZRANGE", "0", "-1", "WITHSCORES"}, "ZSCAN", []string{"ZADD"}, 2},
+	kv.TypeStream:    {"XLEN", []string{"DUMP"}, "", []string{"DS", "XLOAD"}, 1},
+}
+
+// CommandsOf returns the commands for a type of collection.
+func CommandsOf(t kv.Type) *Commands { return &commandsByType[t] }
+
+// ReadAll returns the command that reads all members of a key.
+func (c *Commands) ReadAll(key string) []string { return slices.Insert(slices.Clone(c.read), 1, key) }
+
+// KeyIndex returns the position of the key in the commands of SplitIntoCommands.
+func (c *Commands) KeyIndex() int { return len(c.add) }
 
 // Limit bounds the size of one command. A member that exceeds Bytes gets a command of its own.
 type Limit struct {
@@ -36,27 +49,30 @@ type Limit struct {
 // An HSET is followed by an HPEXPIREAT, which counts as no member, for each run of its fields that have the
 // same expiry. A stream is loaded with DS XLOAD, and only its entries count.
 func SplitIntoCommands(t kv.Type, key string, members Members, limit Limit, send func(words []string, members int) error) error {
-	if t == kv.TypeStream {
-		return splitStream(key, members, limit, send)
-	}
-	words := []string{addCommands[t], key}
-	count, bytes := 0, int64(0)
+	const rowWordOverhead = 4 // bytes
+	words := append(slices.Clone(CommandsOf(t).add), key)
+	head, count, uncounted, bytes := len(words), 0, 0, int64(0)
 	var expiries []int64 // of each field
 	flush := func() error {
-		if err := send(words, count); err != nil {
+		if err := send(words, count-uncounted); err != nil {
 			return err
 		}
-		return sendExpiries(key, words[2:], expiries, send)
+		return sendExpiries(key, words[head:], expiries, send)
 	}
 	err := members(func(m *Member) error {
-		if count > 0 && (count == limit.Members || bytes+m.Size() > limit.Bytes) {
+		size := m.Size() + rowWordOverhead*int64(len(m.Row))
+		if count > 0 && (count == limit.Members || bytes+size > limit.Bytes) {
 			if err := flush(); err != nil {
 				return err
 			}
-			words, expiries, count, bytes = words[:2], expiries[:0], 0, 0
+			words, expiries, count, uncounted, bytes = words[:head], expiries[:0], 0, 0, 0
 		}
-		count, bytes = count+1, bytes+m.Size()
+		count, bytes = count+1, bytes+size
 		switch t {
+		case kv.TypeStream:
+			if words = appendWords(append(words, strconv.Itoa(len(m.Row))), m.Row...); m.Row.Kind() != rdb.RowEntry {
+				uncounted++
+			}
 		case kv.TypeHash:
 			words, expiries = append(words, string(m.Name), string(m.Value)), append(expiries, m.Expiry)
 		case kv.TypeSortedSet:

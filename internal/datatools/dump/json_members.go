@@ -108,7 +108,7 @@ func (j *jsonReader) readMember(s *jsonScanner) (err error) {
 	if j.record.Type == kv.TypeStream {
 		return j.readRow(s)
 	}
-	if WordsPerMember(j.record.Type) == 1 {
+	if CommandsOf(j.record.Type).WordsPerMember == 1 {
 		m.Name, err = j.readText(s, m.Name)
 		return err
 	}

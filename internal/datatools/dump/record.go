@@ -1,6 +1,8 @@
 package dump
 
 import (
+	"slices"
+
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/rdb"
 )
@@ -16,6 +18,28 @@ type (
 	// Skipped counts the contents of a file that were not used.
 	Skipped = rdb.Skipped
 )
+
+// MemberList holds members in memory.
+type MemberList []Member
+
+// Add appends a copy of a member.
+func (l *MemberList) Add(m *Member) error {
+	words := slices.Concat(m.Name, m.Value)
+	kept := Member{Name: words[:len(m.Name)], Value: words[len(m.Name):], Score: m.Score, Expiry: m.Expiry}
+	for _, word := range m.Row {
+		kept.Row = rdb.AppendWord(kept.Row, word)
+	}
+	*l = append(*l, kept)
+	return nil
+}
+
+// Members implements Members.
+func (l MemberList) Members(visit func(*Member) error) (err error) {
+	for i := 0; i < len(l) && err == nil; i++ {
+		err = visit(&l[i])
+	}
+	return err
+}
 
 // TypeName returns the name of a type in messages and in Skipped.
 func TypeName(t kv.Type) string {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/datatools/staging"
 )
 
@@ -25,7 +26,7 @@ type applier struct {
 	number       int64             // of the last transaction
 	unanswered   map[string]*draft // by number; all of them begin with the first pending operation
 	receiptDBs   map[int]bool      // the databases that have a receipt key
-	namedConn    *conn             // the connection that has applierName
+	namedConn    *respclient.Conn  // the connection that has applierName
 	pending      []operation
 	pendingBytes int64
 }
@@ -169,10 +170,10 @@ func (a *applier) close() error {
 		return err
 	}
 	return a.target.retry(func(bool) error {
-		_, err := a.target.doInDB(0, func(p *pipeline) {
-			p.add("DEL", a.positionKey()).add("CLIENT", "SETNAME", "dsctl")
+		_, err := a.target.doInDB(0, func(p *respclient.Pipeline) {
+			p.Add("DEL", a.positionKey()).Add("CLIENT", "SETNAME", "dsctl")
 			for db := range a.receiptDBs {
-				p.add("SELECT", strconv.Itoa(db)).add("DEL", a.receiptKey())
+				p.Select(db).Add("DEL", a.receiptKey())
 			}
 		})
 		return err

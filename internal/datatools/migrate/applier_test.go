@@ -8,6 +8,7 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 )
 
 // applierRig runs an applier without a source, for the commands that the Redis of the tests does not send.
@@ -44,14 +45,14 @@ func (r applierRig) queue(commands string) {
 // expect runs a command in the store, and compares its reply, whose items are separated by spaces.
 func (r applierRig) expect(command, want string) {
 	r.t.Helper()
-	replies, err := r.target.doInDB(0, func(p *pipeline) { p.add(strings.Fields(command)...) })
+	replies, err := r.target.doInDB(0, func(p *respclient.Pipeline) { p.Add(strings.Fields(command)...) })
 	r.check(err)
 	var got []string
-	for _, item := range append(replies[0].items, replies[0]) {
-		if item.kind == ':' {
-			got = append(got, fmt.Sprint(item.n))
-		} else if item.text != "" {
-			got = append(got, item.text)
+	for _, item := range append(replies[0].Items, replies[0]) {
+		if item.Kind == ':' {
+			got = append(got, fmt.Sprint(item.N))
+		} else if item.Text != "" {
+			got = append(got, item.Text)
 		}
 	}
 	if strings.Join(got, " ") != want {
@@ -80,7 +81,7 @@ func TestLateTransactionIsNotRepeated(t *testing.T) {
 	r := startApplier(t)
 	for i, order := range [][2]int{{0, 1}, {1, 0}} {
 		r.queue("INCR n")
-		conns := [2]*conn{r.target.conn}
+		conns := [2]*respclient.Conn{r.target.conn}
 		var err error
 		conns[1], err = r.target.m.dial(t.Context(), r.target.m.cfg.Store, storeSide)
 		r.check(err)
@@ -97,7 +98,7 @@ func TestLateTransactionIsNotRepeated(t *testing.T) {
 				t.Error(applied, err)
 			}
 		}
-		conns[order[0]].close()
+		conns[order[0]].Close()
 		r.pending = nil
 		r.expect("GET n", fmt.Sprint(i+1))
 	}

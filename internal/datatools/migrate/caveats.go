@@ -1,6 +1,10 @@
 package migrate
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
+)
 
 // listCaveats returns the limits of the plan's method that apply to the source's version and types.
 func (p *Plan) listCaveats() []string {
@@ -21,7 +25,7 @@ func (p *Plan) listCaveats() []string {
 		"the copy can miss such writes")
 	add(!scans && collections, "if clients update collections above 4 KiB in place, stop them for the cutover: "+
 		"the copy can overwrite their writes in the store")
-	add(!scans && toInt(major) < 7, "Redis 6 and earlier replicate the EX or PX of a SET as a duration, so such a key "+
+	add(!scans && respclient.ToInt(major) < 7, "Redis 6 and earlier replicate the EX or PX of a SET as a duration, so such a key "+
 		"expires later by the time that the command waited in the source")
 	add(!scans && strings.HasPrefix(p.Version, "7.4.") && p.Types["hash"] > 0,
 		"Redis 7.4 replicates HINCRBYFLOAT as HSET, which removes the field's expiry in the store; --verify reports that")

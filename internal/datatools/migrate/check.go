@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
@@ -44,7 +45,7 @@ func (m *Migration) Check(ctx context.Context) (*Plan, error) {
 	defer t.close()
 	defer s.close()
 	p := &Plan{
-		Cluster: s.cluster != nil, Version: s.nodes[0].hello.field("version").text,
+		Cluster: s.cluster != nil, Version: s.nodes[0].Hello.Field("version").Text,
 		Databases: map[int]int64{}, Types: map[string]int64{}, LeftOut: Groups{}, Problems: []string{},
 	}
 	m.chooseMethod(s, p)
@@ -97,7 +98,7 @@ func (m *Migration) checkLibraries(s *source, t *target, p *Plan) error {
 			p.Problems = append(p.Problems, fmt.Sprintf("the store has another function library named %q (--replace overwrites it)", name))
 		}
 	}
-	hasFunctions := func(n *node) bool { return toInt(n.info["number_of_functions"]) > 0 }
+	hasFunctions := func(n *node) bool { return n.info.Int("number_of_functions") > 0 }
 	if inSource == nil && !m.store.stringsOnly && slices.ContainsFunc(s.nodes, hasFunctions) {
 		p.Warnings = append(p.Warnings, "the source has functions but refuses FUNCTION LIST, so they are not copied")
 	}
@@ -120,10 +121,10 @@ func (m *Migration) connectBoth(ctx context.Context) (*target, *source, error) {
 	}
 	for _, n := range s.nodes {
 		id := n.info["run_id"]
-		if id != "" && id == m.store.info["run_id"] || n.socket.RemoteAddr().String() == t.conn.socket.RemoteAddr().String() {
+		if id != "" && id == m.store.info["run_id"] || n.Peer == t.conn.Peer {
 			t.close()
 			s.close()
-			return nil, nil, fmt.Errorf("%s is the store itself: --from names the old server, and --addr the new store", n.name)
+			return nil, nil, fmt.Errorf("%s is the store itself: --from names the old server, and --addr the new store", n.Name)
 		}
 	}
 	if s.nodes[0].info["executable"] == "router" { // the source is a store
@@ -138,9 +139,9 @@ func (m *Migration) connectBoth(ctx context.Context) (*target, *source, error) {
 
 // raiseLimits lets the store accept the keys and strings that scripts of releases up to 0.3.0 have stored
 // despite the limits. If the store refuses, such keys are reported as too large.
-func (s *storeFacts) raiseLimits(c *conn) error {
-	replies, err := c.do(new(pipeline).add("DS", "ANYSIZE"))
-	if s.anySize = err == nil && !replies[0].isError(); s.anySize {
+func (s *storeFacts) raiseLimits(c *respclient.Conn) error {
+	r, err := c.Ask("DS", "ANYSIZE")
+	if s.anySize = err == nil && !r.IsError(); s.anySize {
 		s.maxKey = kv.MaxKey
 	}
 	return err
@@ -158,33 +159,33 @@ var keyLimit = regexp.MustCompile(`limit of (\d+) bytes`)
 
 // read queries the store's limits. A limit that the store does not report is assumed to be the highest
 // possible.
-func (s *storeFacts) read(c *conn) (err error) {
-	s.maxKey, s.maxValue = 1<<20, maxBulkBytes
-	if s.info, err = c.readInfo("server", "memory", "stats", "commandstats"); err != nil {
+func (s *storeFacts) read(c *respclient.Conn) (err error) {
+	s.maxKey, s.maxValue = 1<<20, respclient.MaxBulkBytes
+	if s.info, err = c.ReadInfo("server", "memory", "stats", "commandstats"); err != nil {
 		return err
 	}
-	if s.clockOffset, _, err = c.measureClock(); err != nil {
+	if s.clockOffset, _, err = c.MeasureClock(); err != nil {
 		return err
 	}
 	// No setting shows --max-key, but the error for a key that cannot exist does.
-	p := new(pipeline).add("CONFIG", "GET", "proto-max-bulk-len").add("EXISTS", strings.Repeat("k", kv.MaxKey+1))
-	p.add("DIGEST", "k").add("DS", "HELP").add("LLEN", "k").add("HPEXPIRETIME", "k", "FIELDS", "1", "f")
-	replies, err := c.do(p.add("EVAL", "return redis.call('DS', 'STAMP', KEYS[1])", "1", "k"))
+	p := new(respclient.Pipeline).Add("CONFIG", "GET", "proto-max-bulk-len").Add("EXISTS", strings.Repeat("k", kv.MaxKey+1))
+	p.Add("DIGEST", "k").Add("DS", "HELP").Add("LLEN", "k").Add("HPEXPIRETIME", "k", "FIELDS", "1", "f")
+	replies, err := c.Do(p.Add("EVAL", "return redis.call('DS', 'STAMP', KEYS[1])", "1", "k"))
 	if err != nil {
 		return err
 	}
-	if limit := toInt(replies[0].field("proto-max-bulk-len").text); limit > 0 {
+	if limit := respclient.ToInt(replies[0].Field("proto-max-bulk-len").Text); limit > 0 {
 		s.maxValue = min(limit, s.maxValue)
 	}
-	if limit := keyLimit.FindStringSubmatch(replies[1].text); limit != nil {
-		s.maxKey = int(toInt(limit[1]))
+	if limit := keyLimit.FindStringSubmatch(replies[1].Text); limit != nil {
+		s.maxKey = int(respclient.ToInt(limit[1]))
 	}
-	if replies[2].hasCode("ERR") || strings.HasPrefix(replies[3].text, "ERR unknown command") {
-		return fmt.Errorf("%s lacks DIGEST or DS, so it is not a DistributedStorage: are --from and --addr swapped?", c.name)
+	if replies[2].HasCode("ERR") || strings.HasPrefix(replies[3].Text, "ERR unknown command") {
+		return fmt.Errorf("%s lacks DIGEST or DS, so it is not a DistributedStorage: are --from and --addr swapped?", c.Name)
 	}
-	s.stringsOnly = strings.HasPrefix(replies[4].text, "ERR unknown command")
-	s.fieldExpiry, s.stamps = !replies[5].hasCode("ERR"), !replies[6].isError()
-	s.databases, _, err = c.countDatabases()
+	s.stringsOnly = strings.HasPrefix(replies[4].Text, "ERR unknown command")
+	s.fieldExpiry, s.stamps = !replies[5].HasCode("ERR"), !replies[6].IsError()
+	s.databases, _, err = c.CountDatabases()
 	return err
 }
 
@@ -209,22 +210,17 @@ func (s *source) warnings(scans bool) []string {
 }
 
 func (m *Migration) checkStoreIsEmpty(t *target, p *Plan) error {
-	for db := 0; db < m.store.databases && !m.cfg.Replace; db++ {
-		var replies []reply
-		err := t.retry(func(bool) (err error) {
-			replies, err = t.doInDB(db, func(p *pipeline) { p.add("RANDOMKEY") })
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		if !replies[0].isNull() {
-			p.Problems = append(p.Problems, fmt.Sprintf("the store has keys already, such as %s (--replace overwrites those that "+
-				"the source has too; FLUSHALL empties the store)", &record{db: db, key: replies[0].text}))
-			break
-		}
+	if m.cfg.Replace {
+		return nil
 	}
-	return nil
+	return t.retry(func(bool) error {
+		db, key, err := t.conn.FindAnyKey(m.store.databases)
+		if db >= 0 {
+			p.Problems = append(p.Problems, fmt.Sprintf("the store has keys already, such as %s (--replace overwrites those that "+
+				"the source has too; FLUSHALL empties the store)", keyRef{db, key}))
+		}
+		return err
+	})
 }
 
 // surveySource counts the keys of the source. It returns the bytes in the store that they would replace.
@@ -243,8 +239,11 @@ func (m *Migration) surveySource(ctx context.Context, s *source, p *Plan) (overw
 				return err
 			}
 			bytes := int64(0)
-			if m.cfg.Replace && toInt(m.store.info["maxmemory"]) > 0 {
-				bytes, err = t.storedBytes(db, records)
+			if m.cfg.Replace && m.store.info.Int("maxmemory") > 0 {
+				err = t.retry(func(bool) (err error) {
+					bytes, err = t.conn.MeasureKeys(db, admittedKeys(records))
+					return err
+				})
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -275,27 +274,6 @@ func (p *Plan) count(r *record) {
 	}
 }
 
-// storedBytes returns the bytes that the store holds under the names of the records.
-func (t *target) storedBytes(db int, records []record) (bytes int64, err error) {
-	keys := admittedKeys(records)
-	err = t.retry(func(bool) error {
-		replies, err := t.doInDB(db, func(p *pipeline) {
-			for _, key := range keys {
-				p.add("STRLEN", key).add("MEMORY", "USAGE", key)
-			}
-		})
-		for i := 0; i < len(replies); i += 2 {
-			if size := replies[i]; size.isError() { // a collection
-				bytes += replies[i+1].n
-			} else if size.n > 0 {
-				bytes += int64(len(keys[i/2])) + size.n
-			}
-		}
-		return err
-	})
-	return bytes, err
-}
-
 func admittedKeys(records []record) (keys []string) {
 	for i := range records {
 		if records[i].state.present {
@@ -306,27 +284,23 @@ func admittedKeys(records []record) (keys []string) {
 }
 
 func (m *Migration) checkCapacity(t *target, p *Plan, overwritten int64) error {
-	if limit := toInt(m.store.info["maxmemory"]); limit > 0 {
-		free := max(0, limit-toInt(m.store.info["used_memory"]))
+	if limit := m.store.info.Int("maxmemory"); limit > 0 {
+		free := max(0, limit-m.store.info.Int("used_memory"))
 		if p.Room = &free; p.Bytes-overwritten > free {
 			p.Problems = append(p.Problems, fmt.Sprintf("the keys need %d bytes, and the store's maxmemory leaves %d", p.Bytes-overwritten, free))
 		}
 	} else if m.store.info["maxmemory"] == "" {
 		p.Warnings = append(p.Warnings, "the store refuses INFO to this user, so maxmemory and evictions cannot be checked")
 	}
-	var replies []reply
-	err := t.retry(func(bool) (err error) {
-		replies, err = t.conn.do(new(pipeline).add("DS", "SERVERS"))
-		return err
-	})
+	servers, err := t.ask("DS", "SERVERS")
 	if err != nil {
 		return err
 	}
-	for _, server := range replies[0].items {
-		if full := server.field("full"); full.text == "t" || full.n == 1 {
-			p.Problems = append(p.Problems, fmt.Sprintf("server %d of the store is full", server.field("number").n))
+	for _, server := range servers.Items {
+		if full := server.Field("full"); full.Text == "t" || full.N == 1 {
+			p.Problems = append(p.Problems, fmt.Sprintf("server %d of the store is full", server.Field("number").N))
 		}
-		if used := max(server.field("memory").n, server.field("disk").n); p.Fullest == nil || used > *p.Fullest {
+		if used := max(server.Field("memory").N, server.Field("disk").N); p.Fullest == nil || used > *p.Fullest {
 			p.Fullest = &used
 		}
 	}

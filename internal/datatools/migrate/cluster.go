@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/kv/hashslot"
 )
 
@@ -53,7 +54,7 @@ func parseTopology(text, viewer string) (*topology, error) {
 				return nil, fmt.Errorf("a slot is being migrated (%s at %s): let resharding finish, or run redis-cli --cluster fix", slots, node.addrs[0])
 			}
 			from, to, _ := strings.Cut(slots, "-")
-			for slot := max(0, toInt(from)); slot <= min(toInt(cmp.Or(to, from)), clusterSlots-1); slot++ {
+			for slot := max(0, respclient.ToInt(from)); slot <= min(respclient.ToInt(cmp.Or(to, from)), clusterSlots-1); slot++ {
 				t.owner[slot], covered[slot] = uint16(len(t.primaries)), true
 			}
 		}

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 
 	"github.com/zeebo/xxh3"
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/datatools/staging"
 	"github.com/distributedstorage/ds/internal/kv"
 )
@@ -49,17 +49,17 @@ type collection struct {
 
 // measureCollections fills in the number of members of each collection, and an estimate of its size.
 func (n *node) measureCollections(db int, records []*record) error {
-	replies, err := n.doInDB(db, func(p *pipeline) {
+	replies, err := n.doInDB(db, func(p *respclient.Pipeline) {
 		for _, r := range records {
-			p.add(dump.LengthCommand(r.Type), r.key).add("MEMORY", "USAGE", r.key)
+			p.Add(dump.CommandsOf(r.Type).Length, r.key).Add("MEMORY", "USAGE", r.key)
 		}
 	})
 	for i := 0; i < len(replies); i += 2 {
 		r, count, usage := records[i/2], replies[i], replies[i+1]
-		if count.isError() && !count.hasCode("WRONGTYPE") {
-			return n.refusalError("to read "+r.String(), count)
+		if count.IsError() && !count.HasCode("WRONGTYPE") {
+			return n.RefusalError("to read "+r.String(), count)
 		}
-		if r.count, r.size = count.n, usage.n; usage.kind != ':' {
+		if r.count, r.size = count.N, usage.N; usage.Kind != ':' {
 			r.size = r.count * assumedMemberBytes
 		}
 		r.large = r.count > sliceMembers || r.size > sliceBytes
@@ -78,13 +78,13 @@ func (n *node) readCollections(db int, records []*record, keep bool) error {
 			return err
 		}
 	}
-	replies, err := n.doInDB(db, func(p *pipeline) {
+	replies, err := n.doInDB(db, func(p *respclient.Pipeline) {
 		for _, r := range small {
-			p.add(readAllCommand(r)...)
+			p.Add(dump.CommandsOf(r.Type).ReadAll(r.key)...)
 		}
 	})
 	var hashes []string
-	var pages []*reply
+	var pages []*respclient.Reply
 	for i := range replies {
 		if small[i].Type == kv.TypeHash {
 			hashes, pages = append(hashes, small[i].key), append(pages, &replies[i])
@@ -106,20 +106,6 @@ func (n *node) readCollections(db int, records []*record, keep bool) error {
 	return err
 }
 
-func readAllCommand(r *record) []string {
-	switch r.Type {
-	case kv.TypeList:
-		return []string{"LRANGE", r.key, "0", "-1"}
-	case kv.TypeHash:
-		return []string{"HGETALL", r.key}
-	case kv.TypeSet:
-		return []string{"SMEMBERS", r.key}
-	case kv.TypeStream:
-		return []string{"DUMP", r.key}
-	}
-	return []string{"ZRANGE", r.key, "0", "-1", "WITHSCORES"}
-}
-
 var (
 	errOtherType = errors.New("the key has changed its type")
 	errShifted   = errors.New("the elements of the list have moved")
@@ -127,33 +113,33 @@ var (
 
 // visitMembers calls visit for the members in a reply, which may be flat or have an array for each. That
 // of a hash field may end with its expiry.
-func (n *node) visitMembers(r *record, from reply, visit func(*dump.Member) error) (err error) {
-	if from.hasCode("WRONGTYPE") {
+func (n *node) visitMembers(r *record, from respclient.Reply, visit func(*dump.Member) error) (err error) {
+	if from.HasCode("WRONGTYPE") {
 		return errOtherType
-	} else if from.isError() {
-		return n.refusalError("to read "+r.String(), from)
+	} else if from.IsError() {
+		return n.RefusalError("to read "+r.String(), from)
 	}
 	var m dump.Member
-	each := dump.WordsPerMember(r.Type)
-	for rest := from.items; len(rest) > 0 && err == nil; {
-		words := rest[0].items
+	each := dump.CommandsOf(r.Type).WordsPerMember
+	for rest := from.Items; len(rest) > 0 && err == nil; {
+		words := rest[0].Items
 		if len(words) > 0 {
 			rest = rest[1:]
 		} else {
 			words, rest = rest[:min(each, len(rest))], rest[min(each, len(rest)):]
 		}
 		if m.Expiry = 0; r.Type == kv.TypeHash && len(words) == 3 {
-			if expiry := words[2].number(); expiry > 0 {
+			if expiry := words[2].N; expiry > 0 {
 				m.Expiry = expiry + n.clockShift
 			}
 		} else if len(words) != each {
-			return fmt.Errorf("%s: %w", n.name, errProtocol)
+			return fmt.Errorf("%s: %w", n.Name, respclient.ErrProtocol)
 		}
-		switch m.Name = append(m.Name[:0], words[0].text...); r.Type {
+		switch m.Name = append(m.Name[:0], words[0].Text...); r.Type {
 		case kv.TypeHash:
-			m.Value = append(m.Value[:0], words[1].text...)
+			m.Value = append(m.Value[:0], words[1].Text...)
 		case kv.TypeSortedSet:
-			m.Score, err = dump.ParseScore([]byte(words[1].text))
+			m.Score, err = dump.ParseScore([]byte(words[1].Text))
 		}
 		if err == nil {
 			err = visit(&m)
@@ -228,7 +214,7 @@ func (n *node) readLarge(r *record, keep bool) error {
 		r.unstable, r.size = true, size
 		return nil
 	}
-	whole, err := n.doOne(r.db, readAllCommand(r)...)
+	whole, err := n.doOne(r.db, dump.CommandsOf(r.Type).ReadAll(r.key)...)
 	if err != nil {
 		return err
 	}
@@ -243,10 +229,10 @@ func (r *record) release() {
 }
 
 // doOne runs a command in a database.
-func (n *node) doOne(db int, words ...string) (reply, error) {
-	replies, err := n.doInDB(db, func(p *pipeline) { p.add(words...) })
+func (n *node) doOne(db int, words ...string) (respclient.Reply, error) {
+	replies, err := n.doInDB(db, func(p *respclient.Pipeline) { p.Add(words...) })
 	if err != nil {
-		return reply{}, err
+		return respclient.Reply{}, err
 	}
 	return replies[0], nil
 }
@@ -257,57 +243,51 @@ func (n *node) readSlices(r *record, slice int, visit func(*dump.Member) error) 
 	if r.Type == kv.TypeStream {
 		return n.readStream(r, slice, visit)
 	}
-	if taken, err := n.doOne(r.db, "DS", "SNAPSHOT", "TAKE", r.key); err != nil || taken.isNull() {
+	if taken, err := n.doOne(r.db, "DS", "SNAPSHOT", "TAKE", r.key); err != nil || taken.IsNull() {
 		return err
-	} else if len(taken.items) >= 3 {
+	} else if len(taken.Items) > 0 {
 		return n.readSnapshot(r, taken, visit)
 	}
 	if r.Type == kv.TypeList {
 		return n.readListSlices(r, slice, visit)
 	}
-	scan := map[kv.Type]string{kv.TypeHash: "HSCAN", kv.TypeSet: "SSCAN", kv.TypeSortedSet: "ZSCAN"}[r.Type]
 	for cursor := "0"; ; {
-		page, err := n.doOne(r.db, scan, r.key, cursor, "COUNT", strconv.Itoa(slice))
+		page, err := n.doOne(r.db, dump.CommandsOf(r.Type).Scan, r.key, cursor, "COUNT", strconv.Itoa(slice))
 		if err != nil {
 			return err
-		} else if page.hasCode("WRONGTYPE") {
+		} else if page.HasCode("WRONGTYPE") {
 			return errOtherType
-		} else if len(page.items) != 2 {
-			return n.refusalError("to read "+r.String(), page)
+		} else if len(page.Items) != 2 {
+			return n.RefusalError("to read "+r.String(), page)
 		}
 		if r.Type == kv.TypeHash {
-			if err := n.addFieldExpiries(r.db, []string{r.key}, []*reply{&page.items[1]}); err != nil {
+			if err := n.addFieldExpiries(r.db, []string{r.key}, []*respclient.Reply{&page.Items[1]}); err != nil {
 				return err
 			}
 		}
-		if cursor, err = page.items[0].text, n.visitMembers(r, page.items[1], visit); err != nil || cursor == "0" {
+		if cursor, err = page.Items[0].Text, n.visitMembers(r, page.Items[1], visit); err != nil || cursor == "0" {
 			return err
 		}
 	}
 }
 
-func (n *node) readSnapshot(r *record, taken reply, visit func(*dump.Member) error) (err error) {
-	id := strconv.FormatInt(taken.items[0].n, 10)
-	defer func() { _, _ = n.doOne(r.db, "DS", "SNAPSHOT", "DROP", id) }() // it also ends with the connection
-	triples := taken.items[1].text == expiringHashKind && r.Type == kv.TypeHash
-	if taken.items[1].text != r.kind && !triples {
+func (n *node) readSnapshot(r *record, taken respclient.Reply, visit func(*dump.Member) error) (err error) {
+	s, err := respclient.ParseSnapshot(r.db, r.key, taken)
+	if err != nil {
+		return err
+	}
+	defer func() { _, _ = n.Ask(s.DropCommand()...) }()
+	if s.Type != r.Type {
 		return errOtherType
 	}
-	for from := int64(0); from < taken.items[2].n && err == nil; {
-		var page reply
-		if page, err = n.doOne(r.db, "DS", "SNAPSHOT", "READ", id, strconv.FormatInt(from, 10), strconv.Itoa(sliceMembers)); err != nil {
-			return err
-		} else if len(page.items) == 0 {
-			return transientError{n.refusalError("to read "+r.String(), page)}
+	err = n.ReadSnapshot(s, nil, func(m *dump.Member) error {
+		if m.Expiry != 0 {
+			m.Expiry += n.clockShift
 		}
-		if triples {
-			var grouped []reply
-			for triple := range slices.Chunk(page.items, 3) {
-				grouped = append(grouped, reply{items: triple})
-			}
-			page.items = grouped
-		}
-		err = n.visitMembers(r, page, func(m *dump.Member) error { from++; return visit(m) })
+		return visit(m)
+	})
+	if errors.As(err, new(respclient.Refusal)) {
+		return respclient.Transientf("%s refuses to read %s: %w", n.Name, r, err)
 	}
 	return err
 }
@@ -321,15 +301,15 @@ func (n *node) readListSlices(r *record, slice int, visit func(*dump.Member) err
 		if err != nil {
 			return err
 		}
-		if from > 0 && !page.isError() {
-			if len(page.items) == 0 || page.items[0].text != last {
+		if from > 0 && !page.IsError() {
+			if len(page.Items) == 0 || page.Items[0].Text != last {
 				return errShifted
 			}
-			page.items = page.items[1:]
+			page.Items = page.Items[1:]
 		}
-		if err := n.visitMembers(r, page, visit); err != nil || len(page.items) < slice {
+		if err := n.visitMembers(r, page, visit); err != nil || len(page.Items) < slice {
 			return err
 		}
-		last = page.items[slice-1].text
+		last = page.Items[slice-1].Text
 	}
 }

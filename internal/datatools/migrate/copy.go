@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 )
 
 // Result is the outcome of a copy that has cut over.
@@ -95,7 +97,6 @@ func (m *Migration) requestCutover(abort context.CancelCauseFunc) {
 		abort(ErrStoppedEarly)
 	}
 	m.mu.stoppedAt = time.Now()
-	m.replyTimeout.Store(int64(m.cfg.Timeout))
 }
 
 // loadPreexisting enters the keys that the store has into the ledger. From then on, a change to one of them
@@ -198,7 +199,7 @@ func (s *session) follow(ctx context.Context, store *target) error {
 		if s.cutover.finishRound(began, time.Now(), stoppedAt, s.ledger.changes, s.cfg.Timeout) {
 			return nil
 		}
-		if err := sleep(ctx, followInterval); err != nil {
+		if err := respclient.Sleep(ctx, followInterval); err != nil {
 			return err
 		}
 	}
@@ -217,7 +218,7 @@ func (s *session) scanAll(ctx context.Context, store *target) error {
 		err := s.scanNode(ctx, n, r.copyPage)
 		for scanning.Add(-1); err == nil && scanning.Load() > 0; {
 			if err = r.catchUp(false); err == nil {
-				err = sleep(ctx, followInterval)
+				err = respclient.Sleep(ctx, followInterval)
 			}
 		}
 		if err == nil {
@@ -244,7 +245,7 @@ func (s *session) countMissing() (missing int64, err error) {
 		if missing += count.missing; count.missing > count.keys/2 && (s.suspectLoss || count.missing >= massDeletion) {
 			return 0, fmt.Errorf("%s has lost %d of %s in database %d, as after a flush, SWAPDB or a restart without persistence. "+
 				"The store keeps them. If the loss is intended, FLUSHALL the store and copy again",
-				s.source.nodes[shard.node].name, count.missing, CountKeys(count.keys), shard.db)
+				s.source.nodes[shard.node].Name, count.missing, CountKeys(count.keys), shard.db)
 		}
 	}
 	return missing, nil
@@ -297,9 +298,9 @@ func (s *session) summarize(store *target) (Result, error) {
 	if !s.cutover.quiet {
 		r.Problems = append(r.Problems, "clients still write to the source, and their writes from now on are not copied")
 	}
-	var info map[string]string
+	var info respclient.Info
 	err := store.retry(func(bool) (err error) {
-		info, err = store.conn.readInfo("server", "stats", "commandstats")
+		info, err = store.conn.ReadInfo("server", "stats", "commandstats")
 		return err
 	})
 	before := s.store.info
@@ -311,7 +312,7 @@ func (s *session) summarize(store *target) (Result, error) {
 		r.Problems = append(r.Problems, "the store has restarted or failed over, and lacks "+CountKeys(r.Vanished)+
 			" of those copied: unless clients have deleted them, they were evicted, flushed or lost")
 	}
-	if n := toInt(info["evicted_keys"]) - toInt(before["evicted_keys"]); n > 0 {
+	if n := info.Int("evicted_keys") - before.Int("evicted_keys"); n > 0 {
 		r.Problems = append(r.Problems, "the store has evicted "+CountKeys(n)+" during the copy (maxmemory)")
 	}
 	if countFlushes(info) > countFlushes(before) {
@@ -334,6 +335,6 @@ func (s *session) countVanished(store *target) (int64, error) {
 	return s.ledger.countUnseen(s.store.now()), err
 }
 
-func countFlushes(info map[string]string) int64 {
-	return infoNumber(info["cmdstat_flushall"], "calls") + infoNumber(info["cmdstat_flushdb"], "calls")
+func countFlushes(info respclient.Info) int64 {
+	return info.Stat("cmdstat_flushall", "calls") + info.Stat("cmdstat_flushdb", "calls")
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 )
 
 // A key must not expire in the store while the replication stream still has commands for it: a late INCR
@@ -70,7 +72,7 @@ func (ds *deadlines) track(o *operation, now int64) bool {
 		next, o.releases = keyDeadlines{}, releaseAll(k, old)
 	}
 	hold := func(word *string) {
-		next.deadline = newDeadline(toInt(*word), now)
+		next.deadline = newDeadline(respclient.ToInt(*word), now)
 		*word = strconv.FormatInt(next.stored, 10)
 	}
 	switch name := o.words[0]; {
@@ -107,7 +109,7 @@ func (ds *deadlines) track(o *operation, now int64) bool {
 // expireFields tracks HPEXPIREAT, and reports whether its condition holds for any field. The store can't
 // evaluate the condition, because holding changes the order of two expiries.
 func (d *keyDeadlines) expireFields(o *operation, now int64) bool {
-	start, next := indexOfFields(o.words), newDeadline(toInt(o.words[2]), now)
+	start, next := indexOfFields(o.words), newDeadline(respclient.ToInt(o.words[2]), now)
 	condition := strings.ToUpper(o.words[3])
 	if d.fields == nil {
 		d.fields = map[string]deadline{}

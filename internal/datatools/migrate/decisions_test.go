@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"bufio"
 	"slices"
 	"strings"
 	"testing"
@@ -117,15 +116,5 @@ func TestClusterIsSentNoCommandOverSeveralSlots(t *testing.T) {
 	r := &replicator{node: &node{cluster: new(topology)}, used: make([]bool, 3)}
 	if err := r.discoverDatabases([]string{"a", "b"}); err != nil || slices.Contains(r.used, false) {
 		t.Error(r.used, err)
-	}
-}
-
-func TestMalformedRepliesAreErrors(t *testing.T) {
-	for _, text := range []string{
-		"HTTP/1.1 400 Bad Request\r\n", "$99999999999\r\n", "*99999999999\r\n", "$5\r\nab", ":x\r\n", "\n", strings.Repeat("*1\r\n", 100) + ":1\r\n",
-	} {
-		if _, err := readReply(bufio.NewReader(strings.NewReader(text)), 0); err == nil {
-			t.Errorf("%.30q was accepted", text)
-		}
 	}
 }

@@ -12,7 +12,7 @@
 // Where the source accepts PSYNC, Copy acts as its replica: it loads a snapshot, and then runs the source's
 // commands in the store, each exactly once. So the cost of a change does not depend on the size of its key.
 //
-//   - feed.go, replica_link.go and backlog.go receive the snapshot and the stream, and keep them on disk
+//   - package psync receives the snapshot and the stream, and keeps them on disk
 //   - follower.go runs the rounds, and snapshot.go copies whole keys
 //   - operation.go translates a command, deadlines.go keeps keys from expiring while the store lags, and
 //     mirror.go decides which commands run; these three do no I/O

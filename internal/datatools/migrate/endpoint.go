@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -10,16 +11,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/transport/endpoint"
 )
 
 // Endpoint is the address of a server, with the credentials for it.
-type Endpoint struct {
-	Addr     string // host:port, or the path of a Unix socket
-	User     string
-	Password string
-	TLS      *tls.Config // nil: no encryption
-}
+type Endpoint = respclient.Endpoint
 
 // ParseURL parses redis://user:password@host:port, rediss:// for TLS, or unix:///path. Its errors never
 // quote the URL, which may contain a password.
@@ -53,16 +50,6 @@ func ParseURL(text string) (Endpoint, error) {
 	return e, nil
 }
 
-// loginCommand returns the command that authenticates a connection in RESP2.
-func (e Endpoint) loginCommand() []string {
-	if e.Password == "" {
-		return []string{"PING"}
-	} else if e.User != "" && e.User != "default" {
-		return []string{"AUTH", e.User, e.Password}
-	}
-	return []string{"AUTH", e.Password}
-}
-
 // side describes the source or the store in errors, with the advice that fits each common cause.
 type side struct {
 	name                                 string
@@ -88,20 +75,26 @@ var storeSide = &side{
 	certificate: "set its CA with --cacert",
 }
 
-// transientError is a failure that may go away after reconnecting.
-type transientError struct{ error }
+// dial connects to one side. The connection ends with the context.
+func (m *Migration) dial(ctx context.Context, e Endpoint, s *side) (*respclient.Conn, error) {
+	c, err := respclient.Dial(ctx, e, respclient.Options{
+		Name: s.name + " at " + e.Addr, ConnectTimeout: m.cfg.Timeout, ReplyTimeout: m.replyTimeout,
+		AnySlot: s == storeSide, AnySize: s == storeSide && m.store.anySize,
+	})
+	return c, s.explainDial(e, err, m.cfg.Timeout)
+}
 
-// Unwrap returns the cause.
-func (t transientError) Unwrap() error { return t.error }
-
-func isTransient(err error) bool { return errors.As(err, new(transientError)) }
-
-// explainDial returns an error that names the cause of a connection failure and its remedy.
-func (e Endpoint) explainDial(s *side, failure *endpoint.Error, timeout time.Duration) error {
+// explainDial adds the cause and its remedy to the error of a connection attempt.
+func (s *side) explainDial(e Endpoint, err error, timeout time.Duration) error {
+	failure, failed := errors.AsType[*endpoint.Error](err)
+	if !failed {
+		return err
+	}
 	name, err := s.name+" at "+failure.Addr, failure.Err
+	refusal, refused := errors.AsType[respclient.Refusal](err)
 	switch {
 	case !failure.Accepted:
-		return transientError{fmt.Errorf("%s is unreachable (%w): %s", name, err, s.unreachable)}
+		return respclient.Transientf("%s is unreachable (%w): %s", name, err, s.unreachable)
 	case errors.Is(err, endpoint.ErrTLSRequired):
 		return fmt.Errorf("%s requires TLS: %s", name, s.useTLS)
 	case errors.As(err, new(*tls.CertificateVerificationError)):
@@ -110,15 +103,16 @@ func (e Endpoint) explainDial(s *side, failure *endpoint.Error, timeout time.Dur
 		return fmt.Errorf("%s does not use TLS: %s", name, s.noTLS)
 	case endpoint.IsTLS(err):
 		return fmt.Errorf("%s rejects the TLS handshake (%w): if it requires a client certificate, give --cert and --key", name, err)
-	case errors.As(err, new(loginError)), isTransient(err):
+	case refusal.Code() == "DENIED": // protected mode
+		return fmt.Errorf("%s refuses the connection: %s", name, refusal)
+	case respclient.IsTransient(err):
 		return err
+	case refused: // the rest of the text may quote the password
+		return fmt.Errorf("%s refuses the login (%s): %s", name, refusal.Code(), s.password)
 	case endpoint.IsTimeout(err) && e.TLS != nil: // a Redis without TLS waits for the end of the line
-		return transientError{fmt.Errorf("%s does not respond within %s (--timeout): if that port has no TLS, %s", name, timeout, s.noTLS)}
+		return respclient.Transientf("%s does not respond within %s (--timeout): if that port has no TLS, %s", name, timeout, s.noTLS)
 	case endpoint.IsTimeout(err):
-		return transientError{fmt.Errorf("%s does not respond within %s (--timeout)", name, timeout)}
+		return respclient.Transientf("%s does not respond within %s (--timeout)", name, timeout)
 	}
-	return transientError{fmt.Errorf("the connection to %s failed: %w", name, err)}
+	return respclient.Transientf("the connection to %s failed: %w", name, err)
 }
-
-// loginError reports that a server rejected the authentication or the connection.
-type loginError struct{ error }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 )
 
 // This file reads and compares the expiries of hash fields, on either side.
@@ -14,41 +16,38 @@ type expiringField struct {
 	expiry int64
 }
 
-// expiringHashKind is the type of a store's snapshot whose members are triples: field, value and expiry.
-const expiringHashKind = "hash-with-expiry"
-
 // addFieldExpiries turns each reply with the fields and values of a hash into one with triples. It drops a
 // field that has vanished meanwhile.
-func (n *node) addFieldExpiries(db int, keys []string, pages []*reply) error {
+func (n *node) addFieldExpiries(db int, keys []string, pages []*respclient.Reply) error {
 	if !n.fieldExpiry {
 		return nil
 	}
-	var asked []*reply
-	replies, err := n.doInDB(db, func(p *pipeline) {
+	var asked []*respclient.Reply
+	replies, err := n.doInDB(db, func(p *respclient.Pipeline) {
 		for i, page := range pages {
-			if fields := len(page.items) / 2; fields > 0 {
+			if fields := len(page.Items) / 2; fields > 0 {
 				words := []string{"HPEXPIRETIME", keys[i], "FIELDS", strconv.Itoa(fields)}
 				for f := range fields {
-					words = append(words, page.items[2*f].text)
+					words = append(words, page.Items[2*f].Text)
 				}
-				p.add(words...)
+				p.Add(words...)
 				asked = append(asked, page)
 			}
 		}
 	})
 	for i, expiries := range replies {
 		page := asked[i]
-		if expiries.isError() {
+		if expiries.IsError() {
 			*page = expiries
 			continue
 		}
-		var triples []reply
-		for f, expiry := range expiries.items[:min(len(expiries.items), len(page.items)/2)] {
-			if expiry.n != -2 {
-				triples = append(triples, reply{items: []reply{page.items[2*f], page.items[2*f+1], expiry}})
+		var triples []respclient.Reply
+		for f, expiry := range expiries.Items[:min(len(expiries.Items), len(page.Items)/2)] {
+			if expiry.N != -2 {
+				triples = append(triples, respclient.Reply{Items: []respclient.Reply{page.Items[2*f], page.Items[2*f+1], expiry}})
 			}
 		}
-		page.items = triples
+		page.Items = triples
 	}
 	return err
 }

@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +9,9 @@ import (
 	"time"
 
 	"github.com/zeebo/xxh3"
+
+	"github.com/distributedstorage/ds/internal/datatools/psync"
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 )
 
 // follower copies a source by its replication streams. It outlives the connections to the source. One
@@ -28,25 +30,18 @@ type follower struct {
 
 // stream is the follower's position in the history of one primary.
 type stream struct {
-	feed    *feed
-	history *history // nil until the first snapshot
-	in      *bufio.Reader
-	loaded  bool // the store has the history's snapshot
-	ended   bool // the rest of the history is of no use
+	feed    *psync.Feed
+	history *psync.History // nil until the first snapshot
+	loaded  bool           // the store has the history's snapshot
+	ended   bool           // the rest of the history is of no use
 	db      int
 	open    bool // within MULTI
 }
 
 func (s *stream) close() {
-	if s.feed.close(); s.history != nil {
-		s.history.close()
+	if s.feed.Close(); s.history != nil {
+		s.history.Close()
 	}
-}
-
-// offset returns the replication offset after the last command that was read.
-func (s *stream) offset() int64 {
-	read, _ := s.history.backlog.offsets()
-	return read - int64(s.in.Buffered())
 }
 
 // errMustScan means that nothing was written, and that the source must be scanned instead.
@@ -60,7 +55,7 @@ func (c *copier) followReplication(ctx context.Context, store *target) (result R
 		if result, err = f.runSession(ctx); err == nil {
 			break
 		}
-		if isTransient(err) {
+		if respclient.IsTransient(err) {
 			c.setPhase(Reconnecting)
 		}
 		if err = c.backOff(ctx, &c.outage, err); err == nil {
@@ -70,7 +65,7 @@ func (c *copier) followReplication(ctx context.Context, store *target) (result R
 	for _, s := range f.streams {
 		s.close()
 	}
-	if refused, ok := errors.AsType[replicationRefused](err); ok && !f.started {
+	if refused, ok := errors.AsType[psync.Refused](err); ok && !f.started {
 		c.cfg.Note("the source is scanned instead of replicated: " + refused.Error())
 		return result, errMustScan
 	} else if ok {
@@ -115,7 +110,7 @@ func (f *follower) runSession(ctx context.Context) (Result, error) {
 	f.lagging = slices.ContainsFunc(src.nodes, (*node).isReplica)
 	for streams := f.assignStreams(ctx, src); !f.finished && err == nil; {
 		if err = f.runRound(ctx, s, streams); err == nil {
-			err = sleep(ctx, followInterval)
+			err = respclient.Sleep(ctx, followInterval)
 		}
 	}
 	if err == nil {
@@ -143,13 +138,22 @@ func (f *follower) assignStreams(ctx context.Context, src *source) (streams []*s
 		if delete(old, id); s == nil {
 			s = &stream{feed: f.startFeed(ctx, n.addr)}
 		}
-		s.feed.redirect(n.addr)
+		s.feed.Redirect(n.addr)
 		f.streams[id], streams = s, append(streams, s)
 	}
 	for _, s := range old {
 		s.close()
 	}
 	return streams
+}
+
+func (f *follower) startFeed(ctx context.Context, addr string) *psync.Feed {
+	e := f.cfg.Source
+	e.Addr = addr
+	return psync.Start(ctx, psync.Config{
+		Source: e, ConnectTimeout: f.cfg.Timeout, ReplyTimeout: f.replyTimeout, Note: f.cfg.Note,
+		ExplainDial: func(err error) error { return sourceSide.explainDial(e, err, f.cfg.Timeout) },
+	})
 }
 
 // runRound applies all changes from before its start, unless a snapshot is still on its way.
@@ -216,17 +220,17 @@ func (f *follower) awaitOffsets(ctx context.Context, src *source, streams []*str
 	})
 	for i := 0; i < len(streams) && err == nil; i++ {
 		s := streams[i]
-		h, err := s.feed.await(ctx, ids[i], offsets[i])
+		h, err := s.feed.Await(ctx, ids[i], offsets[i])
 		if h != nil && h != s.history {
 			if s.history != nil {
-				s.history.close()
+				s.history.Close()
 			}
-			*s = stream{feed: s.feed, history: h, in: bufio.NewReaderSize(h.backlog, 64<<10)}
+			*s = stream{feed: s.feed, history: h}
 		}
-		if h == nil && err == nil && s.feed.lacksSnapshot() {
+		if h == nil && err == nil && s.feed.LacksSnapshot() {
 			f.beginSnapshot(src)
 		}
-		if h == nil || h.start > offsets[i] {
+		if h == nil || h.Start > offsets[i] {
 			return nil, err
 		}
 	}
@@ -236,15 +240,15 @@ func (f *follower) awaitOffsets(ctx context.Context, src *source, streams []*str
 // catchUp applies a stream up to an offset.
 func (f *follower) catchUp(s *session, n *node, st *stream, offset int64) (err error) {
 	if !st.loaded {
-		if st.db, err = f.loadSnapshot(s, n, st.history.snapshot); err != nil {
+		if st.db, err = f.loadSnapshot(s, n, st.history.Snapshot); err != nil {
 			return err
 		}
-		st.loaded, _ = true, st.history.snapshot.Close()
+		st.loaded, _ = true, st.history.Snapshot.Close()
 	}
-	for !st.ended && st.offset() < offset {
-		words, err := readCommand(st.in)
+	for !st.ended && st.history.Offset() < offset {
+		words, err := st.history.ReadCommand()
 		if err != nil {
-			return fmt.Errorf("%s, at offset %d: %w", n.name, st.offset(), err)
+			return fmt.Errorf("%s, at offset %d: %w", n.Name, st.history.Offset(), err)
 		}
 		if len(words) > 0 {
 			err = f.applyCommand(s, n, st, words)
@@ -259,7 +263,7 @@ func (f *follower) catchUp(s *session, n *node, st *stream, offset int64) (err e
 	if err := f.applier.flush(); err != nil || st.ended {
 		return err
 	}
-	st.history.applied.Store(st.offset())
+	st.history.Acknowledge()
 	return nil
 }
 
@@ -277,23 +281,23 @@ func (f *follower) applyCommand(s *session, n *node, st *stream, words []string)
 		}
 		return f.removeMissing(s)
 	case "SWAPDB": // in the store it would also swap the keys that are not the source's
-		f.cfg.Note(n.name + " has run SWAPDB; requesting a new snapshot")
+		f.cfg.Note(n.Name + " has run SWAPDB; requesting a new snapshot")
 		st.ended = true
-		st.feed.requestSnapshot()
+		st.feed.RequestSnapshot()
 	case "EVAL", "EVALSHA", "FCALL":
-		return replicationRefused{fmt.Errorf("%s replicates scripts instead of their effects", n.name)}
+		return psync.Refused{Cause: fmt.Errorf("%s replicates scripts instead of their effects", n.Name)}
 	case "PING", "REPLCONF", "PUBLISH", "SPUBLISH", "SCRIPT", "CLUSTER", "FUNCTION": // see copyLibraries
 	default:
 		if mayBeRenamedFlush(name, words[1:]) {
-			f.cfg.Note(n.name + " has run a command that may be a renamed FLUSHALL or FLUSHDB; requesting a new snapshot")
+			f.cfg.Note(n.Name + " has run a command that may be a renamed FLUSHALL or FLUSHDB; requesting a new snapshot")
 			f.suspectLoss, st.ended = true, true
-			st.feed.requestSnapshot()
+			st.feed.RequestSnapshot()
 			break
 		} else if name == "SELECT" {
-			st.db = int(toInt(words[1]))
+			st.db = int(respclient.ToInt(words[1]))
 			break
 		}
-		receivedAt := st.history.backlog.arrivalOf(st.offset()).Add(f.store.clockOffset).UnixMilli()
+		receivedAt := st.history.ReceivedAt().Add(f.store.clockOffset).UnixMilli()
 		ops := translator{db: st.db, receivedAt: receivedAt, clockShift: n.clockShift}.translate(words)
 		// A node deletes the leftovers of a slot that it has lost.
 		return f.applier.add(slices.DeleteFunc(ops, func(o operation) bool { return !n.owns(o.writes[0].key) }), st.open)
@@ -319,7 +323,7 @@ func (f *follower) sweepIfDue() error {
 		f.cfg.Note("keys may have expired in the store while it was unreachable; requesting a new snapshot")
 		for _, s := range f.streams {
 			s.ended = true
-			s.feed.requestSnapshot()
+			s.feed.RequestSnapshot()
 		}
 	}
 	if len(ops) == 0 {

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 )
 
 // libraries has the source code of function libraries, by name.
@@ -15,14 +17,14 @@ type libraries map[string]string
 const libraryInterval = 2 * time.Second
 
 // readLibraries returns nil if the server has no functions, or refuses to list them.
-func (c *conn) readLibraries() (libraries, error) {
-	replies, err := c.do(new(pipeline).add("FUNCTION", "LIST", "WITHCODE"))
-	if err != nil || replies[0].isError() {
+func readLibraries(c *respclient.Conn) (libraries, error) {
+	r, err := c.Ask("FUNCTION", "LIST", "WITHCODE")
+	if err != nil || r.IsError() {
 		return nil, err
 	}
 	all := libraries{}
-	for _, library := range replies[0].items {
-		all[library.field("library_name").text] = library.field("library_code").text
+	for _, library := range r.Items {
+		all[library.Field("library_name").Text] = library.Field("library_code").Text
 	}
 	return all, nil
 }
@@ -34,7 +36,7 @@ func (s *source) readLibraries(store *storeFacts) (libraries, error) {
 	}
 	all := libraries{}
 	for _, n := range s.nodes {
-		found, err := n.readLibraries()
+		found, err := readLibraries(n.Conn)
 		if found == nil {
 			return nil, err
 		}
@@ -47,7 +49,7 @@ func (s *source) readLibraries(store *storeFacts) (libraries, error) {
 func compareLibraries(s *source, store *target) (inSource, inStore libraries, err error) {
 	if inSource, err = s.readLibraries(&store.m.store); inSource != nil {
 		err = store.retry(func(bool) (err error) {
-			inStore, err = store.conn.readLibraries()
+			inStore, err = readLibraries(store.conn)
 			return err
 		})
 	}
@@ -109,16 +111,12 @@ func (t *target) writeLibraries(current libraries, names []string, refusals map[
 		if current[name] == "" {
 			words = []string{"FUNCTION", "DELETE", name}
 		}
-		var replies []reply
-		err := t.retry(func(bool) (err error) {
-			replies, err = t.conn.do(new(pipeline).add(words...))
-			return err
-		})
+		r, err := t.ask(words...)
 		if err != nil {
 			return nil, err
 		}
-		if delete(refusals, name); replies[0].isError() && current[name] != "" {
-			refusals[name] = fmt.Sprintf("the store refuses the function library %q: %.200s", name, replies[0].text)
+		if delete(refusals, name); r.IsError() && current[name] != "" {
+			refusals[name] = fmt.Sprintf("the store refuses the function library %q: %.200s", name, r.Text)
 			refused = append(refused, name)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
@@ -42,7 +43,6 @@ type Migration struct {
 	store        storeFacts
 	replicates   bool         // Check has found that the source may accept PSYNC
 	clusterAddrs []string     // the nodes of the source's cluster, as last seen
-	replyTimeout atomic.Int64 // nanoseconds; see conn.timeout
 	scanned      atomic.Int64 // keys, in the current phase
 	mu           struct {
 		sync.Mutex
@@ -103,9 +103,8 @@ func (m *Migration) setPhase(p Phase) {
 func (m *Migration) beginScan(s *source) {
 	total := int64(0)
 	for _, n := range s.nodes {
-		for _, keys := range keysByDatabase(n.info) {
-			total += keys
-		}
+		keys, _ := n.info.CountKeys()
+		total += keys
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -121,7 +120,7 @@ func (m *Migration) scanNode(ctx context.Context, n *node, visit func(db int, ke
 		err := visit(db, keys)
 		m.scanned.Add(int64(len(keys)))
 		if err == nil && !m.cfg.Fast && len(keys) > batchKeys/10 {
-			err = sleep(ctx, time.Since(began))
+			err = respclient.Sleep(ctx, time.Since(began))
 		}
 		began = time.Now()
 		return err
@@ -142,20 +141,10 @@ func (s *source) forEachNode(f func(n *node) error) error {
 			return err
 		})
 	}
-	if err := g.Wait(); err != nil && !isTransient(err) {
+	if err := g.Wait(); err != nil && !respclient.IsTransient(err) {
 		return err
 	}
 	return first
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-	return ctx.Err()
 }
 
 // retryPolicy says for how long transient errors are retried.
@@ -175,16 +164,22 @@ func (m *Migration) setRetries(p retryPolicy) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.mu.retries = p
-	m.replyTimeout.Store(int64(m.cfg.Timeout))
-	if p == retryAlways {
-		m.replyTimeout.Store(int64(max(m.cfg.Timeout, minCopyReplyTimeout)))
-	}
 }
 
-// outage is a series of failed attempts.
+// replyTimeout returns how long a server may stay silent in the current phase.
+func (m *Migration) replyTimeout() time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.mu.retries == retryAlways && m.mu.stoppedAt.IsZero() {
+		return max(m.cfg.Timeout, minCopyReplyTimeout)
+	}
+	return m.cfg.Timeout
+}
+
+// outage is a series of failed attempts, with the time of the last note about it.
 type outage struct {
-	began, reported time.Time
-	delay           time.Duration
+	respclient.Outage
+	reported time.Time
 }
 
 // backOff waits before the next attempt. It returns an error if there should be none: the failure is
@@ -193,24 +188,21 @@ func (m *Migration) backOff(ctx context.Context, o *outage, cause error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if o.began.IsZero() {
-		o.began = time.Now()
-	}
 	m.mu.Lock()
 	retries, stoppedAt := m.mu.retries, m.mu.stoppedAt
 	m.mu.Unlock()
-	if !isTransient(cause) || retries == retryNever || retries == retryBriefly && time.Since(o.began) > m.cfg.Timeout {
+	overdue := !o.Tolerates(time.Now(), cause, m.cfg.Timeout)
+	if !respclient.IsTransient(cause) || retries == retryNever || retries == retryBriefly && overdue {
 		return cause
 	}
-	if !stoppedAt.IsZero() && min(time.Since(stoppedAt), time.Since(o.began)) > m.cfg.Timeout {
+	if overdue && !stoppedAt.IsZero() && time.Since(stoppedAt) > m.cfg.Timeout {
 		return fmt.Errorf("the cutover failed: %s", cause) // no longer transient
 	}
 	if time.Since(o.reported) > 10*time.Second {
 		o.reported = time.Now()
 		m.cfg.Note(cause.Error() + "; reconnecting")
 	}
-	o.delay = min(max(2*o.delay, 25*time.Millisecond), 400*time.Millisecond)
-	return sleep(ctx, o.delay)
+	return o.BackOff(ctx)
 }
 
 // Group is a number of keys, with the names of a few.

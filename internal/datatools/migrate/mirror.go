@@ -8,6 +8,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/datatools/staging"
 )
 
@@ -38,7 +39,7 @@ func newMirror(l *ledger, store *storeFacts) *mirror {
 func parseStamp(text string) fingerprint {
 	digest, expiry, present := strings.Cut(text, " ")
 	sum, _ := strconv.ParseUint(digest, 16, 64)
-	return fingerprint{present: present, digest: sum, expiry: min(toInt(expiry), maxExpiry)}
+	return fingerprint{present: present, digest: sum, expiry: min(respclient.ToInt(expiry), maxExpiry)}
 }
 
 func isTemporary(key string) bool { return strings.HasPrefix(key, staging.Prefix) }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command/spec"
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 )
 
 // This file translates the commands of a replication stream into operations. It does no I/O.
@@ -77,8 +78,8 @@ func (t translator) translate(words []string) []operation {
 		return ops
 	case name == "MSET" || name == "MSETNX" || name == "SETNX" || name == "GETSET":
 		return t.setPairs(words[1:], nil)
-	case name == "MSETEX" && toInt(key) > 0 && toInt(key) < int64(n/2):
-		end := 2 + 2*toInt(key)
+	case name == "MSETEX" && respclient.ToInt(key) > 0 && respclient.ToInt(key) < int64(n/2):
+		end := 2 + 2*respclient.ToInt(key)
 		return t.setPairs(words[2:end], words[end:])
 	case name == "SET" && n >= 3:
 		return t.setPairs(words[1:3], words[3:])
@@ -118,7 +119,7 @@ var expiryOptions = map[string]string{
 
 // absolute converts the argument of EX, PX, EXAT or PXAT.
 func (t translator) absolute(option, number string) string {
-	at := max(0, min(toInt(number), maxExpiry))
+	at := max(0, min(respclient.ToInt(number), maxExpiry))
 	if option[0] == 'E' {
 		at = min(at, maxExpiry/1000) * 1000
 	}
@@ -243,12 +244,12 @@ func (t translator) locateKeys(words []string) operation {
 	case "RENAME", "RENAMENX":
 		words[0], o.effect, o.writes = "RENAME", moves, t.refs(words[1:3]...)
 	case "MOVE":
-		o.effect, o.writes = moves, append(o.writes, keyRef{int(toInt(words[2])), words[1]})
+		o.effect, o.writes = moves, append(o.writes, keyRef{int(respclient.ToInt(words[2])), words[1]})
 	case "COPY":
 		to := keyRef{t.db, words[2]}
 		for i := 3; i+1 < len(words); i++ {
 			if strings.EqualFold(words[i], "DB") {
-				to.db = int(toInt(words[i+1]))
+				to.db = int(respclient.ToInt(words[i+1]))
 			}
 		}
 		o.words = []string{"COPY", words[1], to.key, "DB", strconv.Itoa(to.db), "REPLACE"}

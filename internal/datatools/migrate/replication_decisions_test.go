@@ -1,14 +1,10 @@
 package migrate
 
 import (
-	"bufio"
-	"bytes"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"testing"
-	"testing/iotest"
 )
 
 func describeOperations(ops []operation) string {
@@ -186,26 +182,5 @@ func TestBatchesKeepTransactionsWhole(t *testing.T) {
 	ops := []operation{{}, {continues: true}, {continues: true}, {continues: true}, {}}
 	if got := []int{splitBatch(ops), splitBatch(ops[1:]), extendToTransaction(ops, 2)}; !slices.Equal(got, []int{1, 0, 5}) {
 		t.Error(got)
-	}
-}
-
-func TestDisklessSnapshotEndsAtItsMark(t *testing.T) {
-	mark := strings.Repeat("ab", 20)
-	snapshot := strings.Repeat("x", 100) + mark[:39] + "y"
-	for _, from := range []func(io.Reader) io.Reader{iotest.OneByteReader, iotest.HalfReader} {
-		in := bufio.NewReaderSize(from(strings.NewReader(snapshot+mark+"*1")), 64)
-		var got bytes.Buffer
-		err := copyUntil(&got, in, []byte(mark))
-		if rest, _ := io.ReadAll(in); err != nil || got.String() != snapshot || string(rest) != "*1" {
-			t.Errorf("%q, %q, %v", &got, rest, err)
-		}
-	}
-}
-
-func TestMalformedStreamsAreErrors(t *testing.T) {
-	for _, text := range []string{"+OK\r\n", "*-1\r\n", "*99999999999\r\n", "*1\r\n$-1\r\n", "*1\r\n$9\r\nab", "*1\r\n:1\r\n", "*1\r\n\r\n"} {
-		if _, err := readCommand(bufio.NewReader(strings.NewReader(text))); err == nil {
-			t.Errorf("%q was accepted", text)
-		}
 	}
 }

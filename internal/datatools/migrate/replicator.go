@@ -2,12 +2,11 @@ package migrate
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
@@ -59,11 +58,11 @@ func (r *replicator) copyKeys(db int, keys []string) error {
 }
 
 func (r *replicator) checkChangeSet() error {
-	switch flushed, overflowed := r.changes.gaps(); {
+	switch flushed, overflowed := r.Changes.Gaps(); {
 	case flushed:
-		return transientError{fmt.Errorf("%s %w", r.name, errFlushed)}
+		return respclient.Transientf("%s %w", r.Name, errFlushed)
 	case overflowed:
-		return transientError{fmt.Errorf("%s changes keys faster than they are copied", r.name)}
+		return respclient.Transientf("%s changes keys faster than they are copied", r.Name)
 	}
 	return nil
 }
@@ -74,7 +73,7 @@ func (r *replicator) copyPage(db int, keys []string) error {
 	if err := r.copyKeys(db, keys); err != nil {
 		return err
 	}
-	if r.changes.size() > 10*batchKeys {
+	if changed, _ := r.Changes.Size(); changed > 10*batchKeys {
 		return r.catchUp(false)
 	}
 	return r.inspectIfDue(false)
@@ -91,13 +90,13 @@ func (r *replicator) inspectIfDue(force bool) error {
 // out unreported changes up to then.
 func (r *replicator) catchUp(inspect bool) error {
 	// The invalidations of acknowledged writes precede the reply to a later command on this connection.
-	if _, err := r.do(new(pipeline).add("PING")); err != nil {
+	if _, err := r.Ask("PING"); err != nil {
 		return err
 	}
 	if err := r.checkChangeSet(); err != nil {
 		return err
 	}
-	names := slices.DeleteFunc(r.changes.drain(), func(key string) bool { return !r.owns(key) })
+	names := slices.DeleteFunc(r.Changes.Drain(), func(key string) bool { return !r.owns(key) })
 	for keys := range slices.Chunk(names, batchKeys) {
 		if err := r.discoverDatabases(keys); err != nil {
 			return err
@@ -136,29 +135,8 @@ func (r *replicator) copyStreams(force bool) (err error) {
 
 // discoverDatabases marks the databases that have one of the keys as used.
 func (r *replicator) discoverDatabases(keys []string) error {
-	var unused []int
-	for db, used := range r.used {
-		if len(r.used) == 1 || r.cluster != nil { // a cluster refuses EXISTS with keys of different slots
-			r.used[db] = true
-		} else if !used {
-			unused = append(unused, db)
-		}
+	for db := range r.used { // a cluster refuses EXISTS with keys of different slots
+		r.used[db] = r.used[db] || len(r.used) == 1 || r.cluster != nil
 	}
-	for dbs := range slices.Chunk(unused, 16) {
-		var p pipeline
-		for _, db := range dbs {
-			p.add("SELECT", strconv.Itoa(db)).addForKeys("EXISTS", keys)
-		}
-		replies, err := r.do(&p)
-		if err != nil {
-			return err
-		}
-		if i := slices.IndexFunc(replies, reply.isError); i >= 0 {
-			return r.refusalError("SELECT or EXISTS", replies[i])
-		}
-		for i, db := range dbs {
-			r.used[db] = replies[2*i+1].n > 0
-		}
-	}
-	return nil
+	return r.DiscoverDatabases(r.used, keys)
 }

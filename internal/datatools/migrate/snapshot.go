@@ -46,7 +46,7 @@ func (f *follower) loadSnapshot(s *session, n *node, file io.ReaderAt) (db int, 
 		}
 	}
 	if err != nil {
-		return 0, fmt.Errorf("loading the snapshot of %s: %w", n.name, err)
+		return 0, fmt.Errorf("loading the snapshot of %s: %w", n.Name, err)
 	}
 	return in.StreamDB(), f.removeMissing(s)
 }
@@ -66,14 +66,12 @@ func (f *follower) loadRecord(t translator, r *dump.Record, buffer *staging.Buff
 			return err
 		}
 		return f.putString(t, k.key, string(value), r.Expiry)
-	case r.Type == kv.TypeList || r.Type == kv.TypeStream:
-		return f.putCollection(t, k.key, r.Type, r.Members, r.Expiry)
 	}
-	buffer.Reset(r.Type) // the store accepts the members fastest in the buffer's order
-	if err := r.Members(buffer.Add); err != nil {
+	members, err := buffer.Sort(r)
+	if err != nil {
 		return err
 	}
-	return f.putCollection(t, k.key, r.Type, buffer.Members, r.Expiry)
+	return f.putCollection(t, k.key, r.Type, members, r.Expiry)
 }
 
 // refuse records that the source has a key that the store can't hold.
@@ -109,10 +107,6 @@ func (f *follower) putCollection(t translator, key string, kind kv.Type, members
 		}
 		return f.applier.add(ops, false)
 	}
-	keyIndex := 1
-	if kind == kv.TypeStream {
-		keyIndex = 2
-	}
 	err := dump.SplitIntoCommands(kind, key, members, staging.BatchLimit(f.store.maxValue), func(words []string, _ int) error {
 		if held = append(held, slices.Clone(words)); words[0] != "HPEXPIREAT" {
 			chunks++
@@ -125,7 +119,7 @@ func (f *follower) putCollection(t translator, key string, kind kv.Type, members
 		}
 		for _, words := range held {
 			if words[0] != "PEXPIREAT" {
-				words[keyIndex] = name
+				words[dump.CommandsOf(kind).KeyIndex()] = name
 			}
 		}
 		commands := held

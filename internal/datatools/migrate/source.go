@@ -3,13 +3,14 @@ package migrate
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 )
 
 // source is one set of connections to the source: one for each primary.
@@ -20,7 +21,7 @@ type source struct {
 
 // node is the connection to one server of the source.
 type node struct {
-	*conn
+	*respclient.Conn
 	addr      string
 	cluster   *topology
 	index     int  // in source.nodes and cluster.primaries
@@ -33,7 +34,7 @@ type node struct {
 	fieldExpiry    bool // the server has HPEXPIRETIME
 	// scanReason says why the server's replication stream can't be followed; it is empty if it may be.
 	scanReason string
-	info       map[string]string // INFO at the time of connecting; empty if it is forbidden
+	info       respclient.Info // INFO at the time of connecting; empty if it is forbidden
 	inspected  time.Time
 }
 
@@ -45,7 +46,7 @@ func (m *Migration) connectSource(ctx context.Context, track bool) (*source, err
 	}
 	s := &source{nodes: []*node{seed}}
 	if s.cluster, err = seed.discoverCluster(); err != nil {
-		seed.close()
+		seed.Close()
 		return nil, err
 	}
 	if s.cluster != nil {
@@ -55,7 +56,7 @@ func (m *Migration) connectSource(ctx context.Context, track bool) (*source, err
 		if i := slices.IndexFunc(s.cluster.primaries, func(p clusterNode) bool { return p.myself }); i >= 0 {
 			s.nodes[i] = seed
 		} else {
-			seed.close()
+			seed.Close()
 		}
 	}
 	var g errgroup.Group
@@ -85,12 +86,12 @@ func (m *Migration) dialNode(ctx context.Context, addrs []string) (_ *node, firs
 	for _, e.Addr = range addrs {
 		c, err := m.dial(ctx, e, sourceSide)
 		if err == nil {
-			return &node{conn: c, addr: e.Addr}, nil
+			return &node{Conn: c, addr: e.Addr}, nil
 		}
 		if first == nil {
 			first = err
 		}
-		if !isTransient(err) {
+		if !respclient.IsTransient(err) {
 			return nil, err
 		}
 	}
@@ -100,7 +101,7 @@ func (m *Migration) dialNode(ctx context.Context, addrs []string) (_ *node, firs
 func (s *source) close() {
 	for _, n := range s.nodes {
 		if n != nil {
-			n.close()
+			n.Close()
 		}
 	}
 }
@@ -126,64 +127,64 @@ func (s *source) splitByOwner(keys []string) [][]string {
 // discoverCluster returns nil for a single server. Any of the commands that reveal a cluster may be
 // forbidden, so it tries three.
 func (n *node) discoverCluster() (*topology, error) {
-	replies, err := n.do(new(pipeline).add("INFO", "cluster").add("SELECT", "1"))
+	replies, err := n.Do(new(respclient.Pipeline).Add("INFO", "cluster").Add("SELECT", "1"))
 	if err != nil {
 		return nil, err
 	}
-	mode := n.hello.field("mode").text
+	mode := n.Hello.Field("mode").Text
 	if mode == "sentinel" {
-		return nil, fmt.Errorf("%s is a Sentinel, which has no keys: give the address of the primary", n.name)
+		return nil, fmt.Errorf("%s is a Sentinel, which has no keys: give the address of the primary", n.Name)
 	}
-	if mode != "cluster" && !strings.Contains(replies[0].text, "cluster_enabled:1") && !strings.Contains(replies[1].text, "cluster mode") {
+	if mode != "cluster" && !strings.Contains(replies[0].Text, "cluster_enabled:1") && !strings.Contains(replies[1].Text, "cluster mode") {
 		return nil, nil
 	}
 	return n.readTopology()
 }
 
 func (n *node) readTopology() (*topology, error) {
-	replies, err := n.do(new(pipeline).add("CLUSTER", "NODES"))
+	nodes, err := n.Ask("CLUSTER", "NODES")
 	if err != nil {
 		return nil, err
 	}
-	if replies[0].isError() {
-		return nil, n.refusalError("CLUSTER NODES, which lists the primaries of its cluster", replies[0])
+	if nodes.IsError() {
+		return nil, n.RefusalError("CLUSTER NODES, which lists the primaries of its cluster", nodes)
 	}
-	t, err := parseTopology(strings.TrimPrefix(replies[0].text, "txt:"), n.addr)
+	t, err := parseTopology(strings.TrimPrefix(nodes.Text, "txt:"), n.addr)
 	if err != nil {
-		return nil, transientError{fmt.Errorf("the source's cluster is not stable: %w", err)}
+		return nil, respclient.Transientf("the source's cluster is not stable: %w", err)
 	}
 	return t, nil
 }
 
 // prepare probes the server's capabilities and, with track, enables client tracking.
 func (n *node) prepare(storeClockOffset time.Duration, track bool) (err error) {
-	if n.info, err = n.readInfo("server", "replication", "keyspace", "commandstats", "memory"); err != nil {
+	if n.info, err = n.ReadInfo("server", "replication", "keyspace", "commandstats", "memory"); err != nil {
 		return err
 	}
-	var refusal reply
-	if n.databases, refusal, err = n.countDatabases(); err != nil {
+	var refusal respclient.Reply
+	if n.databases, refusal, err = n.CountDatabases(); err != nil {
 		return err
 	}
-	if refusal.hasCode("NOPERM") && n.cluster == nil && len(n.info) == 0 {
-		return n.refusalError("SELECT and INFO, so other databases could go unnoticed", refusal)
+	if refusal.HasCode("NOPERM") && n.cluster == nil && len(n.info) == 0 {
+		return n.RefusalError("SELECT and INFO, so other databases could go unnoticed", refusal)
 	}
-	p := new(pipeline).add("PEXPIRETIME", n.probeKey())
-	if !n.hello.isError() { // invalidation messages need RESP3
-		if p.add("CLIENT", "TRACKING", "ON", "BCAST"); !track {
-			p.add("CLIENT", "TRACKING", "OFF")
+	p := new(respclient.Pipeline).Add("PEXPIRETIME", n.probeKey())
+	if !n.Hello.IsError() { // invalidation messages need RESP3
+		if p.Add("CLIENT", "TRACKING", "ON", "BCAST"); !track {
+			p.Add("CLIENT", "TRACKING", "OFF")
 		}
 	}
-	replies, err := n.do(p)
+	replies, err := n.Do(p)
 	if err != nil {
 		return err
 	}
-	n.tracking = len(replies) > 1 && !replies[1].isError()
-	offset, uncertainty, err := n.measureClock()
+	n.tracking = len(replies) > 1 && !replies[1].IsError()
+	offset, uncertainty, err := n.MeasureClock()
 	if err != nil {
 		return err
 	}
 	// Without the server's time, only a relative expiry is safe from clock skew.
-	n.absoluteExpiry = !replies[0].isError() && uncertainty > 0
+	n.absoluteExpiry = !replies[0].IsError() && uncertainty > 0
 	if shift := storeClockOffset - offset; shift.Abs() > uncertainty+clockAgreement {
 		n.clockShift = shift.Milliseconds()
 	}
@@ -196,19 +197,19 @@ func (n *node) prepare(storeClockOffset time.Duration, track bool) (err error) {
 // probeReplication sets scanReason and fieldExpiry. PSYNC has no dry run, but without its arguments the error
 // tells whether it exists.
 func (n *node) probeReplication(hasClock bool) error {
-	p := new(pipeline).add("PSYNC").add("REPLCONF", "capa", "psync2").add("HPEXPIRETIME", n.probeKey(), "FIELDS", "1", "f")
-	replies, err := n.do(p)
+	p := new(respclient.Pipeline).Add("PSYNC").Add("REPLCONF", "capa", "psync2").Add("HPEXPIRETIME", n.probeKey(), "FIELDS", "1", "f")
+	replies, err := n.Do(p)
 	if err != nil {
 		return err
 	}
-	n.fieldExpiry = !replies[2].hasCode("ERR", "NOPERM")
+	n.fieldExpiry = !replies[2].HasCode("ERR", "NOPERM")
 	major, _, _ := strings.Cut(n.info["redis_version"], ".")
 	switch {
-	case !strings.Contains(replies[0].text, "wrong number of arguments") || replies[1].isError():
+	case !strings.Contains(replies[0].Text, "wrong number of arguments") || replies[1].IsError():
 		n.scanReason = "it refuses PSYNC or REPLCONF"
 	case n.info["master_replid"] == "" || !hasClock:
 		n.scanReason = "it refuses INFO or TIME"
-	case toInt(major) < 5:
+	case respclient.ToInt(major) < 5:
 		n.scanReason = "before version 5 it replicates scripts instead of their effects"
 	}
 	return nil
@@ -217,14 +218,14 @@ func (n *node) probeReplication(hasClock bool) error {
 // readOffset returns the server's replication ID and offset. It fails unless the cluster is unchanged after
 // that.
 func (n *node) readOffset() (id string, offset int64, err error) {
-	info, err := n.readInfo("replication")
+	info, err := n.ReadInfo("replication")
 	if err == nil {
 		err = n.checkLink(info)
 	}
 	if err == nil {
 		err = n.checkTopology()
 	}
-	return info["master_replid"], toInt(info["master_repl_offset"]), err
+	return info["master_replid"], info.Int("master_repl_offset"), err
 }
 
 // clockAgreement is the skew up to which expiry times are copied unchanged.
@@ -244,27 +245,27 @@ func (n *node) owns(key string) bool {
 }
 
 // doInDB runs the commands that add appends in a database.
-func (n *node) doInDB(db int, add func(*pipeline)) ([]reply, error) {
-	p := new(pipeline)
+func (n *node) doInDB(db int, add func(*respclient.Pipeline)) ([]respclient.Reply, error) {
+	p := new(respclient.Pipeline)
 	if n.databases > 1 {
-		p.add("SELECT", strconv.Itoa(db))
+		p.Select(db)
 	}
-	skip := p.commands
-	if add(p); p.commands == skip {
+	skip := p.Len()
+	if add(p); p.Len() == skip {
 		return nil, nil
 	}
-	replies, err := n.do(p)
+	replies, err := n.Do(p)
 	if err != nil {
 		return nil, err
 	}
-	if skip > 0 && replies[0].isError() {
-		return nil, n.refusalError("SELECT", replies[0])
+	if skip > 0 && replies[0].IsError() {
+		return nil, n.RefusalError("SELECT", replies[0])
 	}
 	return replies[skip:], nil
 }
 
 func (n *node) isReplica() bool {
-	return n.hello.field("role").text == "replica" || n.info["role"] == "slave"
+	return n.Hello.Field("role").Text == "replica" || n.info["role"] == "slave"
 }
 
 // hidesSwaps reports whether SWAPDB could go unnoticed. It sends no invalidation; only INFO counts it.
@@ -277,22 +278,20 @@ func (n *node) inspect() error {
 	if err := n.checkTopology(); err != nil {
 		return err
 	}
-	info, err := n.readInfo("replication", "keyspace", "commandstats")
+	info, err := n.ReadInfo("replication", "keyspace", "commandstats")
 	if err != nil {
 		return err
 	}
-	for _, db := range slices.Sorted(maps.Keys(keysByDatabase(info))) {
-		if db >= n.databases {
-			return fmt.Errorf("%s has keys in database %d, but refuses to SELECT it", n.name, db)
-		}
+	if _, db := info.CountKeys(); db >= n.databases {
+		return fmt.Errorf("%s has keys in database %d, but refuses to SELECT it", n.Name, db)
 	}
 	switch err := n.checkLink(info); {
 	case err != nil:
 		return err
 	case countFlushes(info) > countFlushes(n.info): // not every server announces a flush to its trackers
-		return transientError{fmt.Errorf("%s %w", n.name, errFlushed)}
-	case infoNumber(info["cmdstat_swapdb"], "calls") != infoNumber(n.info["cmdstat_swapdb"], "calls"):
-		return transientError{fmt.Errorf("%s has run SWAPDB", n.name)}
+		return respclient.Transientf("%s %w", n.Name, errFlushed)
+	case info.Stat("cmdstat_swapdb", "calls") != n.info.Stat("cmdstat_swapdb", "calls"):
+		return respclient.Transientf("%s has run SWAPDB", n.Name)
 	}
 	return nil
 }
@@ -303,32 +302,20 @@ func (n *node) checkTopology() error {
 	}
 	now, err := n.readTopology()
 	if err == nil && (!now.sameSlotOwners(n.cluster) || !now.primaries[n.index].myself) {
-		err = transientError{fmt.Errorf("the cluster has changed (failover or resharding), as seen by %s", n.name)}
+		err = respclient.Transientf("the cluster has changed (failover or resharding), as seen by %s", n.Name)
 	}
 	return err
 }
 
 // checkLink fails if INFO replication shows that the server is stale, or has another role than before.
-func (n *node) checkLink(info map[string]string) error {
+func (n *node) checkLink(info respclient.Info) error {
 	switch replica := info["role"] == "slave"; {
 	case replica && info["master_link_status"] != "up":
-		return transientError{fmt.Errorf("%s is a replica that has lost its primary, so its keys may be stale", n.name)}
+		return respclient.Transientf("%s is a replica that has lost its primary, so its keys may be stale", n.Name)
 	case info["role"] != n.info["role"], replica && info["master_replid"] != n.info["master_replid"]:
-		return transientError{fmt.Errorf("%s has changed its role or its primary", n.name)}
+		return respclient.Transientf("%s has changed its role or its primary", n.Name)
 	}
 	return nil
-}
-
-// keysByDatabase returns the key counts of INFO keyspace.
-func keysByDatabase(info map[string]string) map[int]int64 {
-	keys := map[int]int64{}
-	for name, value := range info {
-		var db int
-		if _, err := fmt.Sscanf(name, "db%d", &db); err == nil && infoNumber(value, "keys") > 0 {
-			keys[db] = infoNumber(value, "keys")
-		}
-	}
-	return keys
 }
 
 // scan calls visit with each page of the keys that the node owns. A key that exists throughout is visited
@@ -336,12 +323,12 @@ func keysByDatabase(info map[string]string) map[int]int64 {
 func (n *node) scan(visit func(db int, keys []string) error) error {
 	for db := range n.databases {
 		for cursor := ""; cursor != "0"; {
-			replies, err := n.doInDB(db, func(p *pipeline) { addScan(p, cursor) })
+			replies, err := n.doInDB(db, func(p *respclient.Pipeline) { addScan(p, cursor) })
 			if err != nil {
 				return err
 			}
 			var keys []string
-			if cursor, keys, err = n.parseScan(replies[0]); err != nil {
+			if cursor, keys, err = n.ParseScan(replies[0]); err != nil {
 				return err
 			}
 			// A node may hold leftovers of a slot that it has lost. No client can read them.

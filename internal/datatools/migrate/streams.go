@@ -9,6 +9,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/rdb"
 )
@@ -40,29 +41,17 @@ func hashRow(row rdb.Row) (digest, volatile uint64) {
 
 // decodeStream returns the rows of a small stream from the reply to DUMP, which unlike the other commands can
 // be pipelined. If the server refuses DUMP, or has a newer format, it reads the stream in slices.
-func (n *node) decodeStream(r *record, payload reply) dump.Members {
-	var rows []dump.Member
-	keep := func(m *dump.Member) error {
-		var row rdb.Row
-		for _, word := range m.Row {
-			row = rdb.AppendWord(row, word)
-		}
-		rows = append(rows, dump.Member{Row: row})
-		return nil
-	}
-	value, err := rdb.DecodePayload([]byte(payload.text), maxBulkBytes, func(int) {})
-	if err != nil || value.Type != kv.TypeStream || value.Members(keep) != nil {
+func (n *node) decodeStream(r *record, payload respclient.Reply) dump.Members {
+	var rows dump.MemberList
+	value, err := rdb.DecodePayload([]byte(payload.Text), respclient.MaxBulkBytes, func(int) {})
+	if err != nil || value.Type != kv.TypeStream || value.Members(rows.Add) != nil {
 		rows = nil
-		err = n.readStream(r, sliceMembers, keep)
+		err = n.readStream(r, sliceMembers, rows.Add)
 	}
-	return func(visit func(*dump.Member) error) error {
-		for i := 0; i < len(rows) && err == nil; i++ {
-			if err := visit(&rows[i]); err != nil {
-				return err
-			}
-		}
-		return err
+	if err != nil {
+		return func(func(*dump.Member) error) error { return err }
 	}
+	return rows.Members
 }
 
 // streamReader reads a stream in slices. The slices are not of one moment, but they form a valid stream.
@@ -77,18 +66,18 @@ type streamReader struct {
 func (n *node) readStream(r *record, slice int, visit func(*dump.Member) error) error {
 	s := &streamReader{node: n, record: r, visit: visit, slice: slice}
 	info, err := s.ask("XINFO", "STREAM", r.key)
-	if err != nil || len(info.items) == 0 {
+	if err != nil || len(info.Items) == 0 {
 		return err
 	}
-	last := info.field("last-generated-id").text
+	last := info.Field("last-generated-id").Text
 	if s.last, err = rdb.ParseStreamID([]byte(last)); err != nil {
 		return err
 	}
 	entries := int64(0)
-	err = s.readRange([]string{"XRANGE", r.key}, []string{"COUNT"}, func(entry []reply) error {
-		words := []string{entry[0].text}
-		for _, word := range entry[1].items {
-			words = append(words, word.text)
+	err = s.readRange([]string{"XRANGE", r.key}, []string{"COUNT"}, func(entry []respclient.Reply) error {
+		words := []string{entry[0].Text}
+		for _, word := range entry[1].Items {
+			words = append(words, word.Text)
 		}
 		entries++
 		return s.emit(rdb.RowEntry, words...)
@@ -96,7 +85,7 @@ func (n *node) readStream(r *record, slice int, visit func(*dump.Member) error) 
 	if err != nil {
 		return err
 	}
-	added, deleted := max(entries, info.field("entries-added").n), info.field("max-deleted-entry-id").text
+	added, deleted := max(entries, info.Field("entries-added").N), info.Field("max-deleted-entry-id").Text
 	if deleted == "" { // before Redis 7
 		deleted = "0-0"
 	}
@@ -104,20 +93,20 @@ func (n *node) readStream(r *record, slice int, visit func(*dump.Member) error) 
 		return err
 	}
 	groups, err := s.ask("XINFO", "GROUPS", r.key)
-	for i := 0; i < len(groups.items) && err == nil; i++ {
-		err = s.readGroup(groups.items[i], added)
+	for i := 0; i < len(groups.Items) && err == nil; i++ {
+		err = s.readGroup(groups.Items[i], added)
 	}
 	return err
 }
 
 // ask runs a command. If the key or the group has vanished, the reply has no items.
-func (s *streamReader) ask(words ...string) (reply, error) {
+func (s *streamReader) ask(words ...string) (respclient.Reply, error) {
 	r, err := s.doOne(s.record.db, words...)
 	switch {
-	case r.hasCode("WRONGTYPE"):
+	case r.HasCode("WRONGTYPE"):
 		err = errOtherType
-	case r.isError() && !r.hasCode("NOGROUP") && !strings.Contains(r.text, "no such key"):
-		err = s.refusalError("to read "+s.record.String(), r)
+	case r.IsError() && !r.HasCode("NOGROUP") && !strings.Contains(r.Text, "no such key"):
+		err = s.RefusalError("to read "+s.record.String(), r)
 	}
 	return r, err
 }
@@ -131,20 +120,20 @@ func (s *streamReader) emit(kind string, words ...string) error {
 }
 
 // readRange pages through a command of the form: before, first ID, last ID, after, count.
-func (s *streamReader) readRange(before, after []string, visit func(item []reply) error) error {
+func (s *streamReader) readRange(before, after []string, visit func(item []respclient.Reply) error) error {
 	for from := (rdb.StreamID{}); ; {
 		ids := rdb.Row{}.AppendID(from).AppendID(s.last)
 		page, err := s.ask(append(append(append(before, string(ids[0]), string(ids[1])), after...), strconv.Itoa(s.slice))...)
-		for i := 0; i < len(page.items) && err == nil; i++ {
-			item := page.items[i].items
+		for i := 0; i < len(page.Items) && err == nil; i++ {
+			item := page.Items[i].Items
 			if len(item) < 2 {
-				return errProtocol
+				return respclient.ErrProtocol
 			}
-			if from, err = rdb.ParseStreamID([]byte(item[0].text)); err == nil {
+			if from, err = rdb.ParseStreamID([]byte(item[0].Text)); err == nil {
 				err = visit(item)
 			}
 		}
-		if err != nil || len(page.items) < s.slice || from == s.last {
+		if err != nil || len(page.Items) < s.slice || from == s.last {
 			return err
 		}
 		if from.Sequence == math.MaxUint64 { // Redis 5 has no exclusive ranges
@@ -154,38 +143,40 @@ func (s *streamReader) readRange(before, after []string, visit func(item []reply
 	}
 }
 
-func (s *streamReader) readGroup(info reply, added int64) error {
-	group, read := info.field("name").text, int64(-1)
-	if r := info.field("entries-read"); r.kind == ':' {
-		read = min(r.n, added)
+func (s *streamReader) readGroup(info respclient.Reply, added int64) error {
+	group, read := info.Field("name").Text, int64(-1)
+	if r := info.Field("entries-read"); r.Kind == ':' {
+		read = min(r.N, added)
 	}
-	ago := func(millis reply) string { return strconv.FormatInt(max(0, time.Now().UnixMilli()-millis.n), 10) }
-	err := s.emit(rdb.RowGroup, group, info.field("last-delivered-id").text, strconv.FormatInt(read, 10), "0", "0")
+	ago := func(millis respclient.Reply) string {
+		return strconv.FormatInt(max(0, time.Now().UnixMilli()-millis.N), 10)
+	}
+	err := s.emit(rdb.RowGroup, group, info.Field("last-delivered-id").Text, strconv.FormatInt(read, 10), "0", "0")
 	if err == nil {
-		err = s.readRange([]string{"XPENDING", s.record.key, group}, nil, func(p []reply) error { // ID, consumer, idle, count
+		err = s.readRange([]string{"XPENDING", s.record.key, group}, nil, func(p []respclient.Reply) error { // ID, consumer, idle, count
 			if len(p) < 4 {
-				return errProtocol
+				return respclient.ErrProtocol
 			}
-			if err := s.emit(rdb.RowPending, group, p[0].text, "", ago(p[2]), strconv.FormatInt(p[3].n, 10)); err != nil {
+			if err := s.emit(rdb.RowPending, group, p[0].Text, "", ago(p[2]), strconv.FormatInt(p[3].N, 10)); err != nil {
 				return err
 			}
-			return s.emit(rdb.RowOwned, group, p[1].text, p[0].text)
+			return s.emit(rdb.RowOwned, group, p[1].Text, p[0].Text)
 		})
 	}
 	if err != nil {
 		return err
 	}
 	consumers, err := s.ask("XINFO", "CONSUMERS", s.record.key, group)
-	for i := 0; i < len(consumers.items) && err == nil; i++ {
-		c := consumers.items[i]
-		seen := ago(c.field("idle"))
+	for i := 0; i < len(consumers.Items) && err == nil; i++ {
+		c := consumers.Items[i]
+		seen := ago(c.Field("idle"))
 		active := seen
-		if inactive := c.field("inactive"); inactive.n < 0 {
+		if inactive := c.Field("inactive"); inactive.N < 0 {
 			active = "-1"
-		} else if inactive.kind == ':' {
+		} else if inactive.Kind == ':' {
 			active = ago(inactive)
 		}
-		err = s.emit(rdb.RowConsumer, group, c.field("name").text, seen, active, "0")
+		err = s.emit(rdb.RowConsumer, group, c.Field("name").Text, seen, active, "0")
 	}
 	return err
 }

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/datatools/staging"
 	"github.com/distributedstorage/ds/internal/kv"
 )
@@ -19,12 +19,12 @@ import (
 type target struct {
 	m    *Migration
 	ctx  context.Context
-	conn *conn // nil while disconnected
+	conn *respclient.Conn // nil while disconnected
 }
 
 func (t *target) close() {
 	if t.conn != nil {
-		t.conn.close()
+		t.conn.Close()
 		t.conn = nil
 	}
 }
@@ -49,32 +49,43 @@ func (t *target) retry(f func(retried bool) error) (err error) {
 	}
 }
 
+// ask runs a command that is safe to repeat.
+func (t *target) ask(words ...string) (r respclient.Reply, err error) {
+	err = t.retry(func(bool) error {
+		r, err = t.conn.Ask(words...)
+		return err
+	})
+	return r, err
+}
+
 // doInDB runs the commands that add appends in a database. Any error reply but WRONGTYPE is an error.
-func (t *target) doInDB(db int, add func(*pipeline)) ([]reply, error) {
-	p := new(pipeline).add("SELECT", strconv.Itoa(db))
-	if add(p); p.commands == 1 {
+func (t *target) doInDB(db int, add func(*respclient.Pipeline)) ([]respclient.Reply, error) {
+	p := new(respclient.Pipeline).Select(db)
+	if add(p); p.Len() == 1 {
 		return nil, nil
 	}
-	replies, err := t.conn.do(p)
+	return t.run(p)
+}
+
+// run is doInDB for a pipeline that begins with its SELECT.
+func (t *target) run(p *respclient.Pipeline) ([]respclient.Reply, error) {
+	replies, err := t.conn.Do(p)
 	if err != nil {
 		return nil, err
 	}
-	all := slices.Concat(replies, replies[len(replies)-1].items) // the last one may be that of EXEC
-	if i := slices.IndexFunc(all, func(r reply) bool { return r.isError() && !r.hasCode("WRONGTYPE") }); i >= 0 {
+	all := slices.Concat(replies, replies[len(replies)-1].Items) // the last one may be that of EXEC
+	if i := slices.IndexFunc(all, func(r respclient.Reply) bool { return r.IsError() && !r.HasCode("WRONGTYPE") }); i >= 0 {
 		return nil, t.explainRefusal(all[i])
 	}
 	return replies[1:], nil
 }
 
 // explainRefusal returns the error for an error reply.
-func (t *target) explainRefusal(r reply) error {
-	err := t.conn.refusalError("a command", r)
-	if r.hasCode("OOM") {
-		return fmt.Errorf("%s is full: %s", t.conn.name, r.text)
-	} else if r.isTransient() {
-		return transientError{err}
+func (t *target) explainRefusal(r respclient.Reply) error {
+	if r.HasCode("OOM") {
+		return fmt.Errorf("%s is full: %s", t.conn.Name, r.Text)
 	}
-	return err
+	return t.conn.RefusalError("a command", r)
 }
 
 // scan calls visit with each page of the store's keys.
@@ -83,9 +94,9 @@ func (t *target) scan(visit func(db int, keys []string) error) error {
 		for cursor := ""; cursor != "0"; {
 			var keys []string
 			err := t.retry(func(bool) error {
-				replies, err := t.doInDB(db, func(p *pipeline) { addScan(p, cursor) })
+				replies, err := t.doInDB(db, func(p *respclient.Pipeline) { addScan(p, cursor) })
 				if err == nil {
-					cursor, keys, err = t.conn.parseScan(replies[0])
+					cursor, keys, err = t.conn.ParseScan(replies[0])
 				}
 				return err
 			})
@@ -112,9 +123,9 @@ func (t *target) fingerprints(db int, keys []string, watch bool) ([]fingerprint,
 
 // readStates reads the states of keys. With watch, the next transaction fails if one of them changes.
 func (t *target) readStates(db int, keys []string, watch bool) ([]record, error) {
-	replies, err := t.doInDB(db, func(p *pipeline) {
+	replies, err := t.doInDB(db, func(p *respclient.Pipeline) {
 		if watch {
-			p.add("UNWATCH").addForKeys("WATCH", keys)
+			p.Add("UNWATCH").AddForKeys("WATCH", keys)
 		}
 		for _, key := range keys {
 			addFingerprint(p, key)
@@ -127,7 +138,7 @@ func (t *target) readStates(db int, keys []string, watch bool) ([]record, error)
 	found := make([]record, len(keys))
 	var collections []int // indexes
 	for i := range found {
-		if found[i].state = parseFingerprint(replies[2*i], replies[2*i+1]); found[i].state.present && replies[2*i].isError() {
+		if found[i].state = parseFingerprint(replies[2*i], replies[2*i+1]); found[i].state.present && replies[2*i].IsError() {
 			collections = append(collections, i)
 		}
 	}
@@ -140,7 +151,7 @@ func (t *target) digestCollections(db int, keys []string, indexes []int, found [
 	for i, index := range indexes {
 		records[i], pointers[i] = record{db: db, key: keys[index], state: found[index].state}, &records[i]
 	}
-	n := &node{conn: t.conn, databases: t.m.store.databases, fieldExpiry: t.m.store.fieldExpiry}
+	n := &node{Conn: t.conn, databases: t.m.store.databases, fieldExpiry: t.m.store.fieldExpiry}
 	anything := &storeFacts{databases: math.MaxInt, maxKey: math.MaxInt, maxValue: math.MaxInt64}
 	if err := n.readTypes(db, pointers, anything); err != nil {
 		return err
@@ -202,7 +213,7 @@ func (t *target) create(l *lockedLedger, all []*record) (existing []*record, err
 	if len(records) == 0 {
 		return existing, nil
 	}
-	replies, err := t.doInDB(records[0].db, func(p *pipeline) {
+	replies, err := t.doInDB(records[0].db, func(p *respclient.Pipeline) {
 		for _, r := range records {
 			addSet(p, r, true)
 		}
@@ -210,7 +221,7 @@ func (t *target) create(l *lockedLedger, all []*record) (existing []*record, err
 	l.Lock()
 	defer l.Unlock()
 	for i, result := range replies {
-		if result.isNull() {
+		if result.IsNull() {
 			existing = append(existing, records[i])
 		} else {
 			l.commit(records[i])
@@ -279,25 +290,19 @@ func (t *target) write(db int, records []*record) (committed bool, err error) {
 	if r := records[0]; r.large && r.state.present { // it is alone in its batch
 		return t.writeLarge(r)
 	}
-	return t.runTransaction(db, func(p *pipeline) (err error) {
-		for i := 0; i < len(records) && err == nil; i++ {
-			err = addWrite(p, records[i], staging.BatchLimit(t.m.store.maxValue))
+	p := new(respclient.Pipeline).Select(db).Add("MULTI")
+	for _, r := range records {
+		if err := addWrite(p, r, staging.BatchLimit(t.m.store.maxValue)); err != nil {
+			return false, err
 		}
-		return err
-	})
+	}
+	return t.commit(p)
 }
 
-func (t *target) runTransaction(db int, add func(*pipeline) error) (committed bool, err error) {
-	var body pipeline
-	if err := add(&body); err != nil {
-		return false, err
-	}
-	replies, err := t.doInDB(db, func(p *pipeline) {
-		p.add("MULTI")
-		p.buf, p.commands = append(p.buf, body.buf...), p.commands+body.commands
-		p.add("EXEC")
-	})
-	return err == nil && !replies[len(replies)-1].isNull(), err
+// commit ends a transaction and runs it.
+func (t *target) commit(p *respclient.Pipeline) (committed bool, err error) {
+	replies, err := t.run(p.Add("EXEC"))
+	return err == nil && !replies[len(replies)-1].IsNull(), err
 }
 
 // writeLarge loads a collection under a temporary name, and renames it in a transaction.
@@ -307,12 +312,7 @@ func (t *target) writeLarge(r *record) (committed bool, err error) {
 		load, err = t.stage(r)
 	}
 	if err == nil {
-		committed, err = t.runTransaction(r.db, func(p *pipeline) error {
-			for _, words := range load.CommitCommands(r.state.expiry) {
-				p.add(words...)
-			}
-			return nil
-		})
+		committed, err = t.commit(new(respclient.Pipeline).Select(r.db).Add("MULTI").AddAll(load.CommitCommands(r.state.expiry)))
 	}
 	if !committed {
 		load.Abandon()
@@ -321,16 +321,8 @@ func (t *target) writeLarge(r *record) (committed bool, err error) {
 }
 
 func (t *target) stage(r *record) (*staging.Load, error) {
-	load := staging.NewLoad(func(commands ...[]string) (numbers []int64, err error) {
-		replies, err := t.doInDB(r.db, func(p *pipeline) {
-			for _, words := range commands {
-				p.add(words...)
-			}
-		})
-		for _, one := range replies {
-			numbers = append(numbers, one.n)
-		}
-		return numbers, err
+	load := staging.NewLoad(func(commands ...[]string) ([]respclient.Reply, error) {
+		return t.run(new(respclient.Pipeline).Select(r.db).AddAll(commands))
 	}, r.key, r.Type)
 	if err := dump.SplitIntoCommands(r.Type, r.key, r.members, staging.BatchLimit(t.m.store.maxValue), load.Add); err != nil {
 		return load, err
@@ -348,7 +340,7 @@ type storeFacts struct {
 	fieldExpiry bool  // it has HPEXPIRETIME
 	stamps      bool  // it runs DS STAMP in a script
 	clockOffset time.Duration
-	info        map[string]string
+	info        respclient.Info
 }
 
 // now returns the time on the store's clock, in Unix milliseconds.

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 )
 
 // This file is the part of applier that runs one batch in the store.
@@ -14,7 +16,7 @@ import (
 // operation.
 func (a *applier) attempt(batch []operation) (applied int, refusal string, err error) {
 	if a.namedConn != a.target.conn {
-		if _, err := a.target.conn.do(new(pipeline).add("CLIENT", "SETNAME", applierName)); err != nil {
+		if _, err := a.target.conn.Ask("CLIENT", "SETNAME", applierName); err != nil {
 			return 0, "", err
 		}
 		a.namedConn = a.target.conn
@@ -54,29 +56,29 @@ func forEachDatabase(keys []keyRef, visit func(db int, names []string)) {
 // effect of a late transaction.
 func (a *applier) readStamps(keys []keyRef, watch bool) (_ map[keyRef]fingerprint, position string, err error) {
 	var at []int // of each stamp among the replies
-	replies, err := a.target.doInDB(0, func(p *pipeline) {
+	replies, err := a.target.doInDB(0, func(p *respclient.Pipeline) {
 		if watch {
-			p.add("UNWATCH").add("WATCH", a.positionKey())
+			p.Add("UNWATCH").Add("WATCH", a.positionKey())
 		}
 		forEachDatabase(keys, func(db int, names []string) {
-			if p.add("SELECT", strconv.Itoa(db)); watch {
-				p.addForKeys("WATCH", names)
+			if p.Select(db); watch {
+				p.AddForKeys("WATCH", names)
 			}
 			for _, name := range names {
-				at = append(at, p.commands-1)
-				p.add("DS", "STAMP", name)
+				at = append(at, p.Len()-1)
+				p.Add("DS", "STAMP", name)
 			}
 		})
-		p.add("SELECT", "0").add("GET", a.positionKey())
+		p.Add("SELECT", "0").Add("GET", a.positionKey())
 	})
 	if err != nil {
 		return nil, "", err
 	}
 	stamps := make(map[keyRef]fingerprint, len(keys))
 	for i, k := range keys {
-		stamps[k] = parseStamp(replies[at[i]].text)
+		stamps[k] = parseStamp(replies[at[i]].Text)
 	}
-	return stamps, replies[len(replies)-1].text, nil
+	return stamps, replies[len(replies)-1].Text, nil
 }
 
 // stampsOf returns the stamps of some keys of a database.
@@ -103,13 +105,13 @@ return receipt`
 func (a *applier) commitDraft(d *draft, batch []operation) (applied int, refusal string, err error) {
 	a.number++
 	number, ttl := strconv.FormatInt(a.number, 10), strconv.Itoa(holdPeriod)
-	p, db := new(pipeline).add("MULTI").add("SET", a.positionKey(), number, "PX", ttl), 0
+	p, db := new(respclient.Pipeline).Add("MULTI").Add("SET", a.positionKey(), number, "PX", ttl), 0
 	addInDB := func(in int, words ...string) (index int) {
 		if in != db {
 			db = in
-			p.add("SELECT", strconv.Itoa(db))
+			p.Select(db)
 		}
-		return p.add(words...).commands - 1
+		return p.Add(words...).Len() - 1
 	}
 	var stepAt, receiptAt []int // among the replies
 	for _, s := range d.steps {
@@ -121,31 +123,31 @@ func (a *applier) commitDraft(d *draft, batch []operation) (applied int, refusal
 		receiptAt = append(receiptAt, addInDB(db, slices.Concat(script, names, []string{number, ttl})...))
 	})
 	a.unanswered[number] = d
-	replies, err := a.target.conn.do(p.add("EXEC"))
+	replies, err := a.target.conn.Do(p.Add("EXEC"))
 	if err != nil {
 		return 0, "", err
 	}
 	exec := replies[len(replies)-1]
-	for _, r := range slices.Concat(replies, exec.items) {
-		if r.hasCode("OOM", "NOPERM", "UPGRADE") {
+	for _, r := range slices.Concat(replies, exec.Items) {
+		if r.HasCode("OOM", "NOPERM", "UPGRADE") {
 			return 0, "", a.target.explainRefusal(r)
 		}
 	}
-	if len(exec.items) != len(replies)-2 {
+	if len(exec.Items) != len(replies)-2 {
 		delete(a.unanswered, number)
 		for i, s := range d.steps {
-			if r := replies[stepAt[i]]; r.isError() && batch[s.origin].refusal == "" {
+			if r := replies[stepAt[i]]; r.IsError() && batch[s.origin].refusal == "" {
 				batch[s.origin].refusal, applied = describeRefusal(s.words[0], r), -1
 			}
 		}
-		if exec.isError() {
+		if exec.IsError() {
 			refusal = describeRefusal("EXEC", exec)
 		}
 		return applied, refusal, nil
 	}
-	reasons, receipts := make([]string, len(d.steps)), make([]reply, len(receiptAt))
+	reasons, receipts := make([]string, len(d.steps)), make([]respclient.Reply, len(receiptAt))
 	for i, s := range d.steps {
-		if r := exec.items[stepAt[i]-1]; r.isError() {
+		if r := exec.Items[stepAt[i]-1]; r.IsError() {
 			reasons[i] = describeRefusal(s.words[0], r)
 		}
 	}
@@ -153,30 +155,30 @@ func (a *applier) commitDraft(d *draft, batch []operation) (applied int, refusal
 		d.recordFailures(reasons)
 	}
 	for i, at := range receiptAt {
-		receipts[i] = exec.items[at-1]
+		receipts[i] = exec.Items[at-1]
 	}
 	return a.finish(d, number, receipts)
 }
 
 // describeRefusal returns a reason for leaving a key out. It omits the arguments that an error may quote.
-func describeRefusal(command string, r reply) string {
-	text, _, _ := strings.Cut(r.text, ", with args")
+func describeRefusal(command string, r respclient.Reply) string {
+	text, _, _ := strings.Cut(r.Text, ", with args")
 	return fmt.Sprintf("for which the store has refused %s (%.100s)", command, text)
 }
 
 // finish records a committed transaction. If receipts is nil, it reads them from the store.
-func (a *applier) finish(d *draft, number string, receipts []reply) (applied int, _ string, err error) {
+func (a *applier) finish(d *draft, number string, receipts []respclient.Reply) (applied int, _ string, err error) {
 	keys := d.writtenKeys()
 	stamps := make(map[keyRef]fingerprint, len(keys))
 	complete := true
 	forEachDatabase(keys, func(db int, names []string) {
 		if len(receipts) == 0 && err == nil {
-			receipts, err = a.target.doInDB(db, func(p *pipeline) { p.add("GET", a.receiptKey()) })
+			receipts, err = a.target.doInDB(db, func(p *respclient.Pipeline) { p.Add("GET", a.receiptKey()) })
 		}
 		if err != nil {
 			return
 		}
-		fields := strings.Split(receipts[0].text, ",")
+		fields := strings.Split(receipts[0].Text, ",")
 		receipts, complete = receipts[1:], complete && fields[0] == number && len(fields) == 1+len(names)
 		for i := 0; complete && i < len(names); i++ {
 			stamps[keyRef{db, names[i]}] = parseStamp(fields[1+i])

@@ -8,6 +8,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
@@ -72,9 +73,9 @@ func (n *node) describe(db int, keys []string, store *storeFacts) ([]record, err
 	if n.absoluteExpiry {
 		expiryCommand = "PEXPIRETIME"
 	}
-	replies, err := n.doInDB(db, func(p *pipeline) {
+	replies, err := n.doInDB(db, func(p *respclient.Pipeline) {
 		for _, key := range keys {
-			p.add("STRLEN", key).add(expiryCommand, key)
+			p.Add("STRLEN", key).Add(expiryCommand, key)
 		}
 	})
 	if err != nil {
@@ -87,18 +88,18 @@ func (n *node) describe(db int, keys []string, store *storeFacts) ([]record, err
 	var others []*record
 	for i, key := range keys {
 		r, size, expiry := &records[i], replies[2*i], replies[2*i+1]
-		*r = record{db: db, key: key, kind: "string", size: size.n, state: fingerprint{present: true}}
+		*r = record{db: db, key: key, kind: "string", size: size.N, state: fingerprint{present: true}}
 		switch {
-		case size.isError() && !size.hasCode("WRONGTYPE"):
-			return nil, n.refusalError("to read "+r.String(), size)
-		case expiry.isError():
-			return nil, n.refusalError("to read "+r.String(), expiry)
-		case expiry.n == -2:
+		case size.IsError() && !size.HasCode("WRONGTYPE"):
+			return nil, n.RefusalError("to read "+r.String(), size)
+		case expiry.IsError():
+			return nil, n.RefusalError("to read "+r.String(), expiry)
+		case expiry.N == -2:
 			r.kind = ""
-		case expiry.n >= 0:
-			r.state.expiry = min(base+min(expiry.n, maxExpiry), maxExpiry)
+		case expiry.N >= 0:
+			r.state.expiry = min(base+min(expiry.N, maxExpiry), maxExpiry)
 		}
-		if size.isError() && r.kind != "" {
+		if size.IsError() && r.kind != "" {
 			others = append(others, r)
 		} else {
 			store.admit(r)
@@ -112,9 +113,9 @@ const maxExpiry = 1 << 62
 
 // readTypes fills in the types of keys that are not strings, and measures those that the store can hold.
 func (n *node) readTypes(db int, records []*record, store *storeFacts) error {
-	replies, err := n.doInDB(db, func(p *pipeline) {
+	replies, err := n.doInDB(db, func(p *respclient.Pipeline) {
 		for _, r := range records {
-			p.add("TYPE", r.key)
+			p.Add("TYPE", r.key)
 		}
 	})
 	if err != nil {
@@ -122,9 +123,9 @@ func (n *node) readTypes(db int, records []*record, store *storeFacts) error {
 	}
 	for i, kind := range replies {
 		r := records[i]
-		if r.kind = kind.text; kind.isError() || kind.text == "string" {
+		if r.kind = kind.Text; kind.IsError() || kind.Text == "string" {
 			r.kind = unknownKind
-		} else if kind.text == "none" {
+		} else if kind.Text == "none" {
 			r.kind = ""
 		}
 		store.admit(r)
@@ -195,24 +196,24 @@ func (n *node) summarizeMembers(db int, records []record, store *storeFacts) err
 
 func (n *node) readStrings(db int, batch []record, store *storeFacts) error {
 	var wanted []*record
-	replies, err := n.doInDB(db, func(p *pipeline) {
+	replies, err := n.doInDB(db, func(p *respclient.Pipeline) {
 		for i := range batch {
 			if batch[i].state.present && batch[i].Type == kv.TypeString {
 				wanted = append(wanted, &batch[i])
-				p.add("GET", batch[i].key)
+				p.Add("GET", batch[i].key)
 			}
 		}
 	})
 	for i, value := range replies {
 		switch r := wanted[i]; {
-		case value.hasCode("WRONGTYPE"):
+		case value.HasCode("WRONGTYPE"):
 			r.kind = unknownKind
-		case value.isError():
-			return n.refusalError("to read "+r.String(), value)
-		case value.isNull():
+		case value.IsError():
+			return n.RefusalError("to read "+r.String(), value)
+		case value.IsNull():
 			r.kind = ""
 		default:
-			r.value, r.size, r.state.digest = value.text, int64(len(value.text)), xxh3.HashString(value.text)
+			r.value, r.size, r.state.digest = value.Text, int64(len(value.Text)), xxh3.HashString(value.Text)
 		}
 		store.admit(wanted[i])
 	}
@@ -221,38 +222,38 @@ func (n *node) readStrings(db int, batch []record, store *storeFacts) error {
 
 // addFingerprint appends the two commands whose replies parseFingerprint takes. DIGEST is the XXH3 hash
 // of a string.
-func addFingerprint(p *pipeline, key string) { p.add("DIGEST", key).add("PEXPIRETIME", key) }
+func addFingerprint(p *respclient.Pipeline, key string) { p.Add("DIGEST", key).Add("PEXPIRETIME", key) }
 
-func parseFingerprint(digest, expiry reply) fingerprint {
-	if digest.isNull() || expiry.n == -2 {
+func parseFingerprint(digest, expiry respclient.Reply) fingerprint {
+	if digest.IsNull() || expiry.N == -2 {
 		return fingerprint{}
 	}
-	sum, _ := strconv.ParseUint(digest.text, 16, 64)
-	return fingerprint{present: true, digest: sum, expiry: min(max(expiry.n, 0), maxExpiry)}
+	sum, _ := strconv.ParseUint(digest.Text, 16, 64)
+	return fingerprint{present: true, digest: sum, expiry: min(max(expiry.N, 0), maxExpiry)}
 }
 
 // addWrite appends the commands that give a key the state of the record, which is not a large collection. For
 // a collection they must run in a transaction.
-func addWrite(p *pipeline, r *record, batch dump.Limit) error {
+func addWrite(p *respclient.Pipeline, r *record, batch dump.Limit) error {
 	if r.state.present && r.Type == kv.TypeString {
 		addSet(p, r, false)
 		return nil
 	}
-	if p.add("DEL", r.key); !r.state.present {
+	if p.Add("DEL", r.key); !r.state.present {
 		return nil
 	}
 	err := dump.SplitIntoCommands(r.Type, r.key, r.members, batch, func(words []string, _ int) error {
-		p.add(words...)
+		p.Add(words...)
 		return nil
 	})
 	if r.state.expiry != 0 {
-		p.add("PEXPIREAT", r.key, strconv.FormatInt(r.state.expiry, 10))
+		p.Add("PEXPIREAT", r.key, strconv.FormatInt(r.state.expiry, 10))
 	}
 	return err
 }
 
 // addSet appends the command that writes a string. With ifAbsent, its reply is null if the key exists.
-func addSet(p *pipeline, r *record, ifAbsent bool) {
+func addSet(p *respclient.Pipeline, r *record, ifAbsent bool) {
 	words := append(make([]string, 0, 6), "SET", r.key, r.value)
 	if r.state.expiry != 0 {
 		words = append(words, "PXAT", strconv.FormatInt(r.state.expiry, 10))
@@ -260,5 +261,5 @@ func addSet(p *pipeline, r *record, ifAbsent bool) {
 	if ifAbsent {
 		words = append(words, "NX")
 	}
-	p.add(words...)
+	p.Add(words...)
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 )
 
 // Verification is the outcome of comparing both sides key by key.
@@ -74,9 +76,11 @@ func (m *Migration) Verify(ctx context.Context) (Verification, error) {
 		defer t.close()
 		v.targets = append(v.targets, t)
 	}
-	if v.holding, err = store.hasApplier(); err != nil {
+	clients, err := store.ask("CLIENT", "LIST")
+	if err != nil {
 		return Verification{}, err
 	}
+	v.holding = strings.Contains(clients.Text, " name="+applierName+" ")
 	m.beginScan(src)
 	err = src.forEachNode(func(n *node) error {
 		return m.scanNode(ctx, n, func(db int, keys []string) error { return v.compare(n, db, v.filterUnseen(db, keys)) })
@@ -88,7 +92,7 @@ func (m *Migration) Verify(ctx context.Context) (Verification, error) {
 		})
 	}
 	for i := 0; err == nil && i < rechecks && len(v.mu.suspects) > 0; i++ {
-		if err = sleep(ctx, m.recheckInterval); err == nil {
+		if err = respclient.Sleep(ctx, m.recheckInterval); err == nil {
 			err = v.recheck()
 		}
 	}
@@ -104,16 +108,6 @@ func (m *Migration) Verify(ctx context.Context) (Verification, error) {
 	inSource, inStore, err := compareLibraries(src, store)
 	v.mu.Libraries = inSource.differingNames(inStore)
 	return v.mu.Verification, err
-}
-
-// hasApplier reports whether a copy is applying a replication stream to the store.
-func (t *target) hasApplier() (found bool, err error) {
-	err = t.retry(func(bool) error {
-		replies, err := t.conn.do(new(pipeline).add("CLIENT", "LIST"))
-		found = err == nil && strings.Contains(replies[0].text, " name="+applierName+" ")
-		return err
-	})
-	return found, err
 }
 
 func (v *verifier) filterUnseen(db int, keys []string) []string {

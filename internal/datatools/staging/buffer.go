@@ -68,6 +68,16 @@ func (b *Buffer) Reset(t kv.Type) {
 // Close releases the buffer's disk space.
 func (b *Buffer) Close() { b.Reset(b.kind) }
 
+// Sort returns a record's members in the order in which the store accepts them fastest. They are valid until
+// the buffer is used again.
+func (b *Buffer) Sort(r *dump.Record) (dump.Members, error) {
+	if r.Type == kv.TypeList || r.Type == kv.TypeStream {
+		return r.Members, nil
+	}
+	b.Reset(r.Type)
+	return b.Members, r.Members(b.Add)
+}
+
 // Add appends a copy of a member.
 func (b *Buffer) Add(m *dump.Member) error {
 	if len(b.arena) >= b.maxBytes {

@@ -10,6 +10,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
@@ -42,9 +43,8 @@ func StoredBytes(t kv.Type, m *dump.Member) int64 {
 	return m.Size() + 6
 }
 
-// Exec sends commands to the key's database as a pipeline, and returns the integer of each reply that is one.
-// Any error reply is an error.
-type Exec func(commands ...[]string) ([]int64, error)
+// Exec sends commands to the key's database as a pipeline. Any error reply is an error.
+type Exec func(commands ...[]string) ([]respclient.Reply, error)
 
 // Load is one attempt to load a collection.
 type Load struct {
@@ -72,14 +72,9 @@ const markerField = Prefix + "\x00marker"
 // Add runs a command of dump.SplitIntoCommands on the temporary key. No member of a hash or a set may be
 // added twice.
 func (l *Load) Add(words []string, members int) error {
-	switch words[0] {
-	case "DS":
-		words[2] = l.Name
-	case "HPEXPIREAT":
-		l.expiries = append(l.expiries, slices.Concat(words[:1], []string{l.Name}, words[2:]))
+	if words[dump.CommandsOf(l.kind).KeyIndex()] = l.Name; words[0] == "HPEXPIREAT" {
+		l.expiries = append(l.expiries, slices.Clone(words))
 		return l.mark()
-	default:
-		words[1] = l.Name
 	}
 	commands := append(l.expiries, words, []string{"PEXPIRE", l.Name, strconv.FormatInt(abandonedAfter.Milliseconds(), 10)})
 	if !l.begun {
@@ -94,7 +89,7 @@ func (l *Load) Add(words []string, members int) error {
 	if l.members += expected; l.kind == kv.TypeList {
 		expected = l.members
 	}
-	if replies[len(replies)-2] != expected && l.kind != kv.TypeStream { // DS XLOAD checks the order of the IDs
+	if replies[len(replies)-2].N != expected && l.kind != kv.TypeStream { // DS XLOAD checks the order of the IDs
 		return ErrDisturbed
 	}
 	return nil
@@ -106,7 +101,7 @@ func (l *Load) mark() error {
 	}
 	l.marked = true
 	replies, err := l.exec([]string{"HSET", l.Name, markerField, ""}, []string{"HLEN", l.Name})
-	if err == nil && replies[1] != l.members+1 {
+	if err == nil && replies[1].N != l.members+1 {
 		return ErrDisturbed
 	}
 	return err
@@ -115,12 +110,12 @@ func (l *Load) mark() error {
 // Seal checks that the temporary key is complete, and watches it: the connection's next transaction fails if
 // it changes. A hash whose fields expire is not watched, because it changes by itself.
 func (l *Load) Seal() error {
-	commands, expected := [][]string{{"WATCH", l.Name}, {dump.LengthCommand(l.kind), l.Name}}, l.members
+	commands, expected := [][]string{{"WATCH", l.Name}, {dump.CommandsOf(l.kind).Length, l.Name}}, l.members
 	if l.marked {
 		commands, expected = append(l.expiries, []string{"HEXISTS", l.Name, markerField}), 1
 	}
 	replies, err := l.exec(commands...)
-	if err == nil && replies[len(replies)-1] != expected {
+	if err == nil && replies[len(replies)-1].N != expected {
 		return ErrDisturbed
 	}
 	return err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
@@ -52,7 +53,7 @@ func TestDisturbedLoad(t *testing.T) {
 		for _, change := range []int64{-1, 1} {
 			var length int64
 			sent := 0
-			load := NewLoad(func(commands ...[]string) (replies []int64, _ error) {
+			load := NewLoad(func(commands ...[]string) (replies []respclient.Reply, _ error) {
 				for _, words := range commands {
 					if sent++; sent == disturbed {
 						length += change
@@ -60,7 +61,7 @@ func TestDisturbedLoad(t *testing.T) {
 					if words[0] == "RPUSH" {
 						length++
 					}
-					replies = append(replies, length)
+					replies = append(replies, respclient.Reply{N: length})
 				}
 				return replies, nil
 			}, "k", kv.TypeList)

@@ -161,6 +161,9 @@ func readSnapshot(ctx context.Context, a Address, o Options, s *spool) (res Resu
 		return res, err
 	}
 	defer r.disconnect()
+	if err = r.prepare(); err != nil {
+		return res, err
+	}
 	if err = r.scanAll(ctx); err != nil {
 		return res, err
 	}
@@ -168,7 +171,7 @@ func readSnapshot(ctx context.Context, a Address, o Options, s *spool) (res Resu
 		return res, err
 	}
 	res.Moment = time.Now()
-	r.changes.stopTracking()
+	r.tracker.Close()
 	err = r.readPinned(ctx)
 	res.Damaged = r.listDamaged()
 	return res, err
@@ -181,8 +184,8 @@ func recordBackup(ctx context.Context, a Address, moment time.Time) error {
 	if err != nil {
 		return err
 	}
-	defer c.close()
-	_, err = c.do("CONFIG", "SET", "backup-time", fmt.Sprint(moment.Unix()))
+	defer c.Close()
+	_, err = c.Call("CONFIG", "SET", "backup-time", fmt.Sprint(moment.Unix()))
 	return err
 }
 

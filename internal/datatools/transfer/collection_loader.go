@@ -6,8 +6,8 @@ import (
 	"strconv"
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/datatools/staging"
-	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // collectionLoader writes the collections of one attempt to restore. One that fits into a command is
@@ -16,16 +16,14 @@ type collectionLoader struct {
 	*restoration
 	ctx    context.Context
 	lanes  loader
-	buffer *staging.Buffer // nil until it is needed, like conn
-	conn   *conn
+	buffer *staging.Buffer
+	conn   *respclient.Conn // nil until it is needed
 }
 
 func (c *collectionLoader) close() {
-	if c.buffer != nil {
-		c.buffer.Close()
-	}
+	c.buffer.Close()
 	if c.conn != nil {
-		c.conn.close()
+		c.conn.Close()
 	}
 }
 
@@ -35,7 +33,7 @@ const maxHeldCommands = 2000
 
 // put replaces the record's key, and reports whether the collection has any member.
 func (c *collectionLoader) put(r *dump.Record) (exists bool, err error) {
-	members, err := c.sortMembers(r)
+	members, err := c.buffer.Sort(r)
 	if err != nil {
 		return false, err
 	}
@@ -72,18 +70,6 @@ func (c *collectionLoader) put(r *dump.Record) (exists bool, err error) {
 	return true, err
 }
 
-// sortMembers returns the record's members in the order in which the store accepts them fastest.
-func (c *collectionLoader) sortMembers(r *dump.Record) (dump.Members, error) {
-	if r.Type == kv.TypeList || r.Type == kv.TypeStream {
-		return r.Members, nil
-	}
-	if c.buffer == nil {
-		c.buffer = staging.NewBuffer(r.Type)
-	}
-	c.buffer.Reset(r.Type)
-	return c.buffer.Members, r.Members(c.buffer.Add)
-}
-
 func (c *collectionLoader) beginLoad(r *dump.Record) (_ *staging.Load, err error) {
 	if err := c.lanes.drain(); err != nil { // the file may have the same key earlier
 		return nil, err
@@ -93,21 +79,21 @@ func (c *collectionLoader) beginLoad(r *dump.Record) (_ *staging.Load, err error
 			return nil, err
 		}
 	}
-	if _, err := c.conn.do("SELECT", strconv.Itoa(r.DB)); err != nil {
+	if _, err := c.conn.Call("SELECT", strconv.Itoa(r.DB)); err != nil {
 		return nil, err
 	}
-	return staging.NewLoad(c.conn.doAll, string(r.Key), r.Type), nil
+	exec := func(commands ...[]string) ([]respclient.Reply, error) {
+		return c.conn.CallAll(new(respclient.Pipeline).AddAll(commands))
+	}
+	return staging.NewLoad(exec, string(r.Key), r.Type), nil
 }
 
 func (c *collectionLoader) commit(load *staging.Load, expiry int64) error {
 	if err := load.Seal(); err != nil {
 		return err
 	}
-	if _, err := c.conn.doAll(slices.Insert(load.CommitCommands(expiry), 0, []string{"MULTI"})...); err != nil {
-		return err
-	}
-	replies, err := c.conn.do("EXEC")
-	if err == nil && len(replies) == 0 {
+	replies, err := c.conn.CallAll(new(respclient.Pipeline).Add("MULTI").AddAll(load.CommitCommands(expiry)).Add("EXEC"))
+	if err == nil && replies[len(replies)-1].IsNull() {
 		return staging.ErrDisturbed
 	}
 	return err

@@ -6,11 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 )
 
 // This file is the part of snapshotReader that decides when a collection is read. Each is first pinned: the
@@ -33,25 +32,20 @@ type keyName struct {
 	key string
 }
 
-// snapshot is the reply to DS SNAPSHOT TAKE.
+// snapshot is a pinned collection.
 type snapshot struct {
-	dump.Record
-	id       string
+	*respclient.Snapshot
 	cost     int64 // of reading it, in bytes
 	fromScan bool
 }
 
 func (s *snapshot) name() keyName { return keyName{s.DB, string(s.Key)} }
 
-func (r *snapshotReader) isPinned(db int, key []byte) bool {
-	return r.pinned[keyName{db, string(key)}] != nil
-}
-
 // unpin drops the snapshots that are held for keys.
-func (r *snapshotReader) unpin(db int, keys [][]byte) error {
+func (r *snapshotReader) unpin(db int, keys []string) error {
 	var held []*snapshot
 	for _, key := range keys {
-		if s := r.pinned[keyName{db, string(key)}]; s != nil {
+		if s := r.pinned[keyName{db, key}]; s != nil {
 			held = append(held, s)
 		}
 	}
@@ -59,17 +53,17 @@ func (r *snapshotReader) unpin(db int, keys [][]byte) error {
 }
 
 func (r *snapshotReader) drop(snapshots []*snapshot) error {
-	var commands [][]string
+	var p respclient.Pipeline
 	for _, s := range snapshots {
 		delete(r.pinned, s.name())
-		commands = append(commands, []string{"DS", "SNAPSHOT", "DROP", s.id})
+		p.Add(s.DropCommand()...)
 	}
-	_, err := r.client.doAll(commands...)
+	_, err := r.client.CallAll(&p)
 	return err
 }
 
 // pin takes snapshots of collections of the selected database, and reads those that exceed the limit.
-func (r *snapshotReader) pin(db int, keys [][]byte, fromScan bool) (err error) {
+func (r *snapshotReader) pin(db int, keys []string, fromScan bool) (err error) {
 	for len(keys) > 0 && err == nil {
 		if keys, err = r.takeSnapshots(db, keys, fromScan); err != nil {
 			return err
@@ -86,58 +80,31 @@ func (r *snapshotReader) pin(db int, keys [][]byte, fromScan bool) (err error) {
 
 // takeSnapshots returns the keys whose snapshots the store has refused. A key that is no longer a collection
 // has changed, and will be reread.
-func (r *snapshotReader) takeSnapshots(db int, keys [][]byte, fromScan bool) (refused [][]byte, err error) {
+func (r *snapshotReader) takeSnapshots(db int, keys []string, fromScan bool) (refused []string, err error) {
+	var p respclient.Pipeline
 	for _, key := range keys {
-		r.client.send("DS", "SNAPSHOT", "TAKE", string(key))
-		r.client.send("MEMORY", "USAGE", string(key))
+		p.Add("DS", "SNAPSHOT", "TAKE", key).Add("MEMORY", "USAGE", key)
 	}
-	if err := r.client.flush(); err != nil {
-		return nil, err
-	}
-	for _, key := range keys {
-		s := &snapshot{Record: dump.Record{DB: db, Key: key}, fromScan: fromScan}
-		fields, err := r.client.readStrings(nil)
-		if err != nil && !isErrorReply(err) {
-			return nil, err
-		}
-		usage, usageErr := r.client.readHeader()
-		switch {
-		case usageErr != nil && !isErrorReply(usageErr):
-			err = usageErr
+	replies, err := r.client.Do(&p)
+	for i := 0; i < len(keys) && err == nil; i++ {
+		s, taken, usage := &snapshot{fromScan: fromScan}, replies[2*i], replies[2*i+1]
+		switch s.Snapshot, err = respclient.ParseSnapshot(db, keys[i], taken); {
 		case hasErrorPrefix(err, tooManySnapshots):
-			refused, err = append(refused, key), nil
-		case hasErrorPrefix(err, "WRONGTYPE") || err == nil && len(fields) == 0:
-			err = r.putDeleted(db, key)
-		case err == nil:
-			err = s.parse(fields)
-			if s.cost = usage.n + s.Len*memberCost; usage.n <= 0 { // the size is unknown, and may be large
+			refused, err = append(refused, keys[i]), nil
+		case taken.HasCode("WRONGTYPE") || taken.IsNull():
+			err = r.putDeleted(db, []byte(keys[i]))
+		case err != nil:
+			err = r.skipIfDamaged(&dump.Record{DB: db, Key: []byte(keys[i])}, err)
+		default:
+			if s.cost = usage.N + s.Len*memberCost; usage.N <= 0 { // the size is unknown, and may be large
 				s.cost += maxBufferedCost
 			}
 			if r.pinned[s.name()] = s; fromScan {
 				r.done++
 			}
 		}
-		if err = r.skipIfDamaged(&s.Record, err); err != nil {
-			return nil, err
-		}
 	}
-	return refused, nil
-}
-
-func (s *snapshot) parse(fields [][]byte) error {
-	if len(fields) < 4 {
-		return fmt.Errorf("%w: %.40q", errProtocol, fields)
-	}
-	name, fieldsExpire := strings.CutSuffix(string(fields[1]), "-with-expiry")
-	var known bool
-	if s.Type, known = dump.ParseType(name); !known {
-		return fmt.Errorf("%q has the type %.40q, which is newer than this dsctl", s.Key, fields[1])
-	}
-	s.id, s.FieldsExpire = string(fields[0]), fieldsExpire
-	s.Len, _ = strconv.ParseInt(string(fields[2]), 10, 64)
-	expiry, _ := strconv.ParseInt(string(fields[3]), 10, 64)
-	s.Expiry = max(0, expiry)
-	return nil
+	return refused, err
 }
 
 // cheapestPinned returns the n snapshots that cost least to read, in ascending order.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/kv/rdb"
 )
 
@@ -19,7 +20,7 @@ func (r *snapshotReader) readLibraries() error {
 	if r.skipsLibraries {
 		return nil
 	}
-	reply, err := r.client.do("FUNCTION", "DUMP")
+	reply, err := r.client.Call("FUNCTION", "DUMP")
 	if hasErrorPrefix(err, "NOPERM") {
 		r.Note(fmt.Sprintf("the backup has no function libraries, for which the user needs +function|dump: %v", err))
 	}
@@ -28,21 +29,21 @@ func (r *snapshotReader) readLibraries() error {
 	} else if err != nil {
 		return err
 	}
-	if r.libraries, err = rdb.DecodeLibraries(bytes.Join(reply, nil), rdb.MaxStringBytes); err != nil {
+	if r.libraries, err = rdb.DecodeLibraries([]byte(reply.Text), rdb.MaxStringBytes); err != nil {
 		return fmt.Errorf("the reply to FUNCTION DUMP: %w", err)
 	}
 	return nil
 }
 
 // loadLibraries loads the file's libraries, each in place of one with the same name.
-func (r *restoration) loadLibraries(c *conn) error {
+func (r *restoration) loadLibraries(c *respclient.Conn) error {
 	for r.nextLibrary < len(r.in.libraries) {
 		source := r.in.libraries[r.nextLibrary]
 		header, _, _ := bytes.Cut(source, []byte("\n"))
-		switch _, err := c.do("FUNCTION", "LOAD", "REPLACE", string(source)); {
+		switch _, err := c.Call("FUNCTION", "LOAD", "REPLACE", string(source)); {
 		case err == nil:
 			r.result.Libraries++
-		case !isErrorReply(err) || isTransientReply(err):
+		case !isErrorReply(err) || respclient.IsTransient(err):
 			return err
 		case r.SkipUnsupported || lacksFunctions(err):
 			r.result.Functions++

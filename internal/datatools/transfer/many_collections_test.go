@@ -25,7 +25,7 @@ type requestCounter struct {
 }
 
 func (r requestCounter) Write(p []byte) (int, error) {
-	if string(p) != "\r\n" {
+	if string(p) != "*1\r\n$4\r\nPING\r\n" { // the number of keepalives depends on the time
 		r.count.Add(1)
 	}
 	return r.Writer.Write(p)

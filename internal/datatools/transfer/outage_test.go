@@ -11,8 +11,10 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/test/fakerouter"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // TestFailover cuts all connections in the middle of a restore and of a backup. Each one finds the store
@@ -22,7 +24,7 @@ func TestFailover(t *testing.T) {
 	db := connect(t, c)
 	leaderless := fakerouter.Start(t, "127.0.0.1:0")
 	leaderless.SetReplyToAll(fakerouter.Error("LOADING no router leads"))
-	a := transfer.Address{Host: leaderless.Addr() + ",127.0.0.1:1," + addressOf(c).Host}
+	a := transfer.Address{Host: leaderless.Addr() + "," + testbed.FreePort().String() + "," + addressOf(c).Host}
 	restarts := 0
 	cutOnce := func() transfer.Options {
 		o, cut := quiet(), sync.OnceFunc(func() { must(t, db.ClientKillByFilter(t.Context(), "TYPE", "normal").Err()) })
@@ -89,7 +91,7 @@ func TestRestoreTimesOut(t *testing.T) {
 	r.SetReply("SET k v", func() any { <-t.Context().Done(); return fakerouter.Hangup })
 	a := transfer.Address{Host: r.Addr(), Timeout: 300 * time.Millisecond}
 	_, err := transfer.Restore(t.Context(), a, writeFile(t, `{"key":"k","value":"v"}`), true, quiet())
-	if !errors.Is(err, transfer.ErrSilent) && !errors.As(err, new(transfer.Unreachable)) { // the latter on a stalled machine
+	if !errors.Is(err, respclient.ErrSilent) && !errors.As(err, new(transfer.Unreachable)) { // the latter on a stalled machine
 		t.Error(err)
 	}
 }

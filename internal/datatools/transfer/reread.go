@@ -4,8 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"strconv"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 )
 
 // This file is the part of snapshotReader that rereads changed keys until none is left.
@@ -23,7 +24,7 @@ func (r *snapshotReader) rereadUntilStable() (held time.Duration, err error) {
 		if err := r.readLibraries(); err != nil { // in the last round, the keys are unchanged meanwhile
 			return p.total, err
 		}
-		keys, err := r.changes.drain()
+		keys, err := r.drainChanges()
 		if len(keys) == 0 || err != nil {
 			return p.total, err
 		}
@@ -45,8 +46,21 @@ func (r *snapshotReader) rereadUntilStable() (held time.Duration, err error) {
 	return p.total, ErrNotConverged
 }
 
+// drainChanges returns the keys that have changed since the last call. They include every change that an
+// earlier reply of the store has shown, because invalidations are ordered with the reply to a PING.
+func (r *snapshotReader) drainChanges() ([]string, error) {
+	_, err := r.tracker.Call("PING")
+	keys := r.tracker.Changes.Drain()
+	if flushed, overflowed := r.tracker.Changes.Gaps(); flushed { // or the store can't report all changes
+		return nil, respclient.Transientf("a database was flushed")
+	} else if overflowed {
+		return nil, ErrNotConverged
+	}
+	return keys, err
+}
+
 // rereadKeys reads changed keys again.
-func (r *snapshotReader) rereadKeys(keys [][]byte) (err error) {
+func (r *snapshotReader) rereadKeys(keys []string) (err error) {
 	p, most := &r.pause, pageKeys
 	if r.usesReserve = p.coversRound() && !p.isLong(); p.coversRound() && p.isLong() {
 		most /= 5 // a batch must be much shorter than a pause
@@ -63,8 +77,9 @@ func (r *snapshotReader) rereadKeys(keys [][]byte) (err error) {
 }
 
 // reread reads keys from every database that has or had any key.
-func (r *snapshotReader) reread(keys [][]byte) error {
-	if err := r.discoverDatabases(keys); err != nil {
+func (r *snapshotReader) reread(keys []string) error {
+	r.db = unknownDB
+	if err := r.client.DiscoverDatabases(r.used, keys); err != nil {
 		return err
 	}
 	for db, used := range r.used {
@@ -74,38 +89,6 @@ func (r *snapshotReader) reread(keys [][]byte) error {
 		if err := r.fetch(db, keys, false); err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-// discoverDatabases marks as used the databases that were empty and now have one of the keys.
-func (r *snapshotReader) discoverDatabases(keys [][]byte) error {
-	words := []string{"EXISTS"}
-	for _, key := range keys {
-		words = append(words, string(key))
-	}
-	for db, used := range r.used {
-		if !used {
-			r.client.send("SELECT", strconv.Itoa(db))
-			r.client.send(words...)
-			r.db = db
-		}
-	}
-	if err := r.client.flush(); err != nil {
-		return err
-	}
-	for db, used := range r.used {
-		if used {
-			continue
-		}
-		if _, err := r.client.readHeader(); err != nil {
-			return err
-		}
-		found, err := r.client.readHeader()
-		if err != nil && describeDamage(err) == "" {
-			return err
-		}
-		r.used[db] = found.n > 0 || err != nil
 	}
 	return nil
 }

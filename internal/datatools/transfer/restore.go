@@ -3,10 +3,10 @@ package transfer
 import (
 	"context"
 	"fmt"
-	"strconv"
-	"time"
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
+	"github.com/distributedstorage/ds/internal/datatools/staging"
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
@@ -54,7 +54,7 @@ func Restore(ctx context.Context, a Address, path string, replace bool, o Option
 		return Restored{}, fmt.Errorf("the restore is incomplete, with at most %d of %d keys written: %w. Run it again with --replace", r.sent, r.content.records, err)
 	}
 	if r.memory.limit > 0 {
-		if err := r.withConn(ctx, func(c *conn) error { return r.countEvictions(ctx, c) }); err != nil {
+		if err := r.withConn(ctx, func(c *respclient.Conn) error { return r.countEvictions(ctx, c) }); err != nil {
 			o.Note(fmt.Sprintf("all keys were written, but the number of evictions is unknown: %v", err))
 		}
 	}
@@ -62,13 +62,13 @@ func Restore(ctx context.Context, a Address, path string, replace bool, o Option
 }
 
 // withConn calls f with a connection, and again with a new one after a failover.
-func (r *restoration) withConn(ctx context.Context, f func(*conn) error) error {
+func (r *restoration) withConn(ctx context.Context, f func(*respclient.Conn) error) error {
 	return withRetries(ctx, r.to, r.Options, "check", func() error {
 		c, err := dial(ctx, r.to)
 		if err != nil {
 			return err
 		}
-		defer c.close()
+		defer c.Close()
 		return f(c)
 	})
 }
@@ -81,21 +81,14 @@ func (r *restoration) check(ctx context.Context) (err error) {
 	if r.result.Skipped, err = r.in.verify(ctx, r.countRecord); err != nil {
 		return err
 	}
-	return r.withConn(ctx, func(c *conn) error { return r.checkLimits(ctx, c) })
+	return r.withConn(ctx, func(c *respclient.Conn) error { return r.checkLimits(ctx, c) })
 }
 
 // readClock learns the store's time, which decides when a key expires.
-func (r *restoration) readClock(c *conn) error {
-	reply, err := c.do("TIME")
-	if hasErrorPrefix(err, "NOPERM") || err == nil && len(reply) != 2 {
-		return nil // fall back to this host's clock
-	} else if err != nil {
-		return err
-	}
-	seconds, _ := strconv.ParseInt(string(reply[0]), 10, 64)
-	micros, _ := strconv.ParseInt(string(reply[1]), 10, 64)
-	r.in.ahead = seconds*1000 + micros/1000 - time.Now().UnixMilli()
-	return nil
+func (r *restoration) readClock(c *respclient.Conn) error {
+	offset, _, err := c.MeasureClock()
+	r.in.ahead = offset.Milliseconds()
+	return err
 }
 
 func (r *restoration) hasExpired(record *dump.Record) bool {
@@ -109,7 +102,7 @@ func (r *restoration) write(ctx context.Context) error {
 		return err
 	}
 	defer l.close()
-	collections := &collectionLoader{restoration: r, ctx: ctx, lanes: l}
+	collections := &collectionLoader{restoration: r, ctx: ctx, lanes: l, buffer: staging.NewBuffer(kv.TypeSet)}
 	defer collections.close()
 	var sent, expired int64
 	_, err = r.in.forEachRecord(ctx, func(record *dump.Record) (err error) {
@@ -120,7 +113,7 @@ func (r *restoration) write(ctx context.Context) error {
 		live := !r.hasExpired(record)
 		switch {
 		case record.Type == kv.TypeString:
-			err = l.putString(record)
+			err = l.laneFor(record).SendSet(record)
 		case live:
 			live, err = collections.put(record)
 		default:

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/datatools/staging"
 	"github.com/distributedstorage/ds/internal/kv"
 )
@@ -91,18 +92,18 @@ func (r *restoration) countRecord(record *dump.Record) error {
 }
 
 // checkLimits fails if the store can't hold the whole file.
-func (r *restoration) checkLimits(ctx context.Context, c *conn) error {
+func (r *restoration) checkLimits(ctx context.Context, c *respclient.Conn) error {
 	has := &r.content
-	if _, err := c.do("SELECT", strconv.Itoa(has.lastDB)); hasErrorPrefix(err, noSuchDatabase) {
+	if _, err := c.Call("SELECT", strconv.Itoa(has.lastDB)); hasErrorPrefix(err, noSuchDatabase) {
 		return fmt.Errorf("the file has keys in database %d, which the store does not have (--databases): %w", has.lastDB, err)
 	} else if err != nil {
 		return err
 	}
-	settings, err := c.readSettings("proto-max-bulk-len", "maxmemory", "maxmemory-policy")
+	settings, err := c.Call("CONFIG", "GET", "proto-max-bulk-len", "maxmemory", "maxmemory-policy")
 	if err != nil {
 		return err
 	}
-	maxValue, err := strconv.ParseInt(settings["proto-max-bulk-len"], 10, 64)
+	maxValue, err := strconv.ParseInt(settings.Field("proto-max-bulk-len").Text, 10, 64)
 	if err != nil {
 		maxValue = math.MaxInt64
 	}
@@ -110,38 +111,38 @@ func (r *restoration) checkLimits(ctx context.Context, c *conn) error {
 		return err
 	}
 	if r.batch = staging.BatchLimit(maxValue); has.largestCollection > 0 {
-		if err := c.checkCollections(); err != nil {
+		if err := checkCollections(c); err != nil {
 			return err
 		}
 	}
 	if !r.replace {
-		if err := c.checkEmpty(); err != nil {
+		if err := checkEmpty(c); err != nil {
 			return err
 		}
 	}
-	r.memory.limit, _ = strconv.ParseInt(settings["maxmemory"], 10, 64)
+	r.memory.limit, _ = strconv.ParseInt(settings.Field("maxmemory").Text, 10, 64)
 	if r.memory.limit == 0 {
 		return nil
 	}
-	return r.checkMemory(ctx, c, settings["maxmemory-policy"])
+	return r.checkMemory(ctx, c, settings.Field("maxmemory-policy").Text)
 }
 
 // checkSizes fails if a key, string or member is too long. Keys and strings may exceed the store's settings,
 // because the scripts of releases up to 0.3.0 were exempt from them. That holds for any file, since an
 // export does not show where it comes from.
-func (r *restoration) checkSizes(c *conn, maxValue int64) error {
+func (r *restoration) checkSizes(c *respclient.Conn, maxValue int64) error {
 	has := &r.content
 	if err := has.largestMember.check("a member", maxValue); err != nil {
 		return err
 	}
-	excess := cmp.Or(c.checkKeyLength(has.longestKey), has.largestString.check("the value", maxValue))
+	excess := cmp.Or(checkKeyLength(c, has.longestKey), has.largestString.check("the value", maxValue))
 	if excess == nil || has.largestString.bytes > max(maxValue, kv.MaxRestoredString) {
 		return excess
 	}
-	if _, err := c.do("DS", "ANYSIZE"); err != nil {
+	if _, err := c.Call("DS", "ANYSIZE"); err != nil {
 		return fmt.Errorf("%w, and DS ANYSIZE failed: %w", excess, err)
 	}
-	if err := c.checkKeyLength(has.longestKey); err != nil {
+	if err := checkKeyLength(c, has.longestKey); err != nil {
 		return err
 	}
 	r.to.anySize = true
@@ -150,8 +151,8 @@ func (r *restoration) checkSizes(c *conn, maxValue int64) error {
 }
 
 // checkKeyLength fails if the store refuses to create the key. Renaming a key to itself has no effect.
-func (c *conn) checkKeyLength(key []byte) error {
-	_, err := c.do("RENAMENX", string(key), string(key))
+func checkKeyLength(c *respclient.Conn, key []byte) error {
+	_, err := c.Call("RENAMENX", string(key), string(key))
 	if hasErrorPrefix(err, "ERR key of") || hasErrorPrefix(err, "NOPERM") && !strings.Contains(err.Error(), "renamenx") {
 		return fmt.Errorf("the file has the key %.60q: %w", key, err)
 	} else if hasErrorPrefix(err, "ERR") || hasErrorPrefix(err, "NOPERM") { // the restore itself does not need the command
@@ -161,9 +162,10 @@ func (c *conn) checkKeyLength(key []byte) error {
 }
 
 // checkCollections fails if the store has only strings, or if the user may not use transactions.
-func (c *conn) checkCollections() error {
-	for _, words := range [][]string{{"LLEN", "k"}, {"WATCH", "k"}, {"MULTI"}, {"EXEC"}} {
-		switch _, err := c.do(words...); {
+func checkCollections(c *respclient.Conn) error {
+	replies, err := c.Do(new(respclient.Pipeline).Add("LLEN", "k").Add("WATCH", "k").Add("MULTI").Add("EXEC"))
+	for _, reply := range replies {
+		switch err := reply.Err(); {
 		case hasErrorPrefix(err, "ERR unknown command"):
 			return errors.New("the file has keys that are not strings, and this store has only strings: upgrade it, or skip them with --strings-only")
 		case hasErrorPrefix(err, "NOPERM"):
@@ -172,34 +174,20 @@ func (c *conn) checkCollections() error {
 			return err
 		}
 	}
-	return nil
-}
-
-func (c *conn) readSettings(names ...string) (map[string]string, error) {
-	reply, err := c.do(append([]string{"CONFIG", "GET"}, names...)...)
-	settings := map[string]string{}
-	for ; len(reply) >= 2; reply = reply[2:] {
-		settings[string(reply[0])] = string(reply[1])
-	}
-	return settings, err
+	return err
 }
 
 // checkEmpty fails if the store has keys.
-func (c *conn) checkEmpty() error {
-	for db := 0; ; db++ {
-		if _, err := c.do("SELECT", strconv.Itoa(db)); hasErrorPrefix(err, noSuchDatabase) && db > 0 {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		key, err := c.do("RANDOMKEY")
-		if err != nil {
-			return err
-		}
-		if len(key) > 0 && key[0] != nil {
-			return fmt.Errorf("the store has keys already, such as %.60q in database %d. --replace overwrites those that are in the file; FLUSHALL empties the store", key[0], db)
-		}
+func checkEmpty(c *respclient.Conn) error {
+	databases, err := countDatabases(c)
+	if err != nil {
+		return err
 	}
+	db, key, err := c.FindAnyKey(databases)
+	if db >= 0 {
+		return fmt.Errorf("the store has keys already, such as %.60q in database %d. --replace overwrites those that are in the file; FLUSHALL empties the store", key, db)
+	}
+	return err
 }
 
 // memoryStats is the store's maxmemory accounting.
@@ -213,20 +201,18 @@ type memoryStats struct {
 const memoryLag = time.Second
 
 // awaitMemory polls INFO until done accepts it, or the wait is over.
-func (c *conn) awaitMemory(ctx context.Context, wait time.Duration, done func(memoryStats) bool) (m memoryStats, err error) {
+func awaitMemory(ctx context.Context, c *respclient.Conn, wait time.Duration, done func(memoryStats) bool) (m memoryStats, err error) {
 	for end := time.Now().Add(wait); ; {
-		reply, err := c.do("INFO", "memory", "stats")
+		reply, err := c.Call("INFO", "memory", "stats")
 		if err != nil {
 			return m, err
 		}
-		for line := range strings.Lines(string(slices.Concat(reply...))) {
-			_, _ = fmt.Sscanf(line, "used_memory:%d", &m.used)
-			_, _ = fmt.Sscanf(line, "evicted_keys:%d", &m.evicted)
-		}
+		info := respclient.ParseInfo(reply)
+		m.used, m.evicted = info.Int("used_memory"), info.Int("evicted_keys")
 		if done(m) || !time.Now().Before(end) {
 			return m, nil
 		}
-		if err := sleep(ctx, memoryLag/10); err != nil {
+		if err := respclient.Sleep(ctx, memoryLag/10); err != nil {
 			return m, err
 		}
 	}
@@ -234,13 +220,13 @@ func (c *conn) awaitMemory(ctx context.Context, wait time.Duration, done func(me
 
 // checkMemory fails if the file does not fit into maxmemory. With an allkeys eviction policy only the file
 // must fit; with any other, the keys that remain must fit as well.
-func (r *restoration) checkMemory(ctx context.Context, c *conn, policy string) error {
+func (r *restoration) checkMemory(ctx context.Context, c *respclient.Conn, policy string) error {
 	need, limit := r.content.bytes, r.memory.limit
 	if need > limit {
 		return fmt.Errorf("the file has %d bytes of keys and values, and maxmemory is %d: raise it", need, limit)
 	}
 	fits := func(m memoryStats) bool { return m.used+need <= limit }
-	m, err := c.awaitMemory(ctx, memoryLag, fits) // a FLUSHALL may not show yet
+	m, err := awaitMemory(ctx, c, memoryLag, fits) // a FLUSHALL may not show yet
 	r.memory.evicted = m.evicted
 	if err != nil || !r.replace || fits(m) {
 		return err
@@ -254,58 +240,33 @@ func (r *restoration) checkMemory(ctx context.Context, c *conn, policy string) e
 }
 
 // measureOverwritten returns how many bytes the store holds under the keys of the file.
-func (r *restoration) measureOverwritten(ctx context.Context, c *conn) (bytes int64, err error) {
-	var keyBytes []int // for each key whose replies are due; -1 for a SELECT
-	collect := func() error {
-		if err := c.flush(); err != nil {
-			return err
-		}
-		for _, key := range keyBytes {
-			value, err := c.readHeader()
-			if isCollection := hasErrorPrefix(err, "WRONGTYPE"); key >= 0 && (err == nil || isCollection) {
-				var usage replyHeader
-				if usage, err = c.readHeader(); isCollection {
-					value = usage
-				}
-			}
-			if err != nil {
-				return err
-			}
-			if key >= 0 && value.n > 0 {
-				bytes += int64(key) + value.n
-			}
-		}
-		keyBytes = keyBytes[:0]
-		return nil
+func (r *restoration) measureOverwritten(ctx context.Context, c *respclient.Conn) (bytes int64, err error) {
+	batches := map[int][]string{} // by database
+	measure := func(db int) error {
+		n, err := c.MeasureKeys(db, batches[db])
+		bytes, batches[db] = bytes+n, nil
+		return err
 	}
-	db := -1
 	_, err = r.in.forEachRecord(ctx, func(record *dump.Record) error {
-		if record.DB != db {
-			db = record.DB
-			c.send("SELECT", strconv.Itoa(db))
-			keyBytes = append(keyBytes, -1)
-		}
-		c.send("STRLEN", string(record.Key))
-		c.send("MEMORY", "USAGE", string(record.Key))
-		if keyBytes = append(keyBytes, len(record.Key)); len(keyBytes) < pageKeys {
+		if batches[record.DB] = append(batches[record.DB], string(record.Key)); len(batches[record.DB]) < pageKeys {
 			return nil
 		}
-		return collect()
+		return measure(record.DB)
 	})
-	if err == nil {
-		err = collect()
+	for db := 0; db <= r.content.lastDB && err == nil; db++ {
+		err = measure(db)
 	}
 	return bytes, err
 }
 
 // countEvictions sets r.result.Evicted, once the store is back within maxmemory.
-func (r *restoration) countEvictions(ctx context.Context, c *conn) error {
+func (r *restoration) countEvictions(ctx context.Context, c *respclient.Conn) error {
 	if r.evicts {
-		if err := sleep(ctx, memoryLag); err != nil {
+		if err := respclient.Sleep(ctx, memoryLag); err != nil {
 			return err
 		}
 	}
-	m, err := c.awaitMemory(ctx, 10*memoryLag, func(m memoryStats) bool {
+	m, err := awaitMemory(ctx, c, 10*memoryLag, func(m memoryStats) bool {
 		return m.used <= r.memory.limit && (!r.evicts || m.evicted != r.memory.evicted)
 	})
 	r.result.Evicted = max(0, m.evicted-r.memory.evicted) // a new leader counts from 0

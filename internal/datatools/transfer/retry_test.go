@@ -1,21 +1,21 @@
 package transfer
 
 import (
-	"io"
-	"os"
 	"testing"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 )
 
 func TestOutages(t *testing.T) {
-	hangup, silence, loading := connLostError{io.EOF}, connLostError{os.ErrDeadlineExceeded}, Refusal("LOADING")
+	hangup, silence, loading := respclient.Transientf("EOF"), respclient.Transientf("%w", respclient.ErrSilent), respclient.Refusal("LOADING")
 	type failure struct {
 		at  int64 // seconds; the attempt began at the failure before
 		err error
 	}
 	// The last failure of each case is the first one that is not retried.
 	for name, failures := range map[string][]failure{
-		"permanent error":       {{1, Refusal("NOPERM")}},
+		"permanent error":       {{1, respclient.Refusal("NOPERM")}},
 		"no router":             {{30, Unreachable{hangup}}},
 		"one long outage":       {{1, hangup}, {2, loading}, {3, loading}, {4, hangup}, {30, loading}, {32, loading}},
 		"three separate ones":   {{100, hangup}, {101, loading}, {102, loading}, {200, hangup}, {201, loading}, {300, hangup}},

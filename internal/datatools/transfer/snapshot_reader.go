@@ -1,17 +1,17 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 )
 
 // Options configures a backup, restore or export.
@@ -33,10 +33,10 @@ type Options struct {
 type snapshotReader struct {
 	Options
 	*spool
-	client  *conn
-	changes *changeTracker
-	used    []bool // databases in which a key was seen
-	db      int    // currently selected
+	client  *respclient.Conn
+	tracker *respclient.Conn // receives the invalidations, also while client waits for the spool
+	used    []bool           // databases in which a key was seen
+	db      int              // currently selected, or unknownDB
 	done    int64
 	total   int64 // estimate; 0 = unknown
 	pause   writePause
@@ -46,11 +46,11 @@ type snapshotReader struct {
 	granted     int                   // how many the store allowed when it last refused one
 	usesReserve bool                  // see reservePinned
 	readingTime time.Duration         // that this round has spent on the members of excess snapshots
-	member      dump.Member           // reused
-	word        []byte                // reused
 
 	skipsLibraries bool // the store has no functions, or the user may not read them
 }
+
+const unknownDB = -1
 
 func newSnapshotReader(ctx context.Context, a Address, o Options, s *spool) (*snapshotReader, error) {
 	r := &snapshotReader{Options: o, spool: s, damaged: map[keyName]string{}, pinned: map[keyName]*snapshot{}, granted: math.MaxInt}
@@ -58,39 +58,33 @@ func newSnapshotReader(ctx context.Context, a Address, o Options, s *spool) (*sn
 	if r.client, err = dial(ctx, a); err != nil {
 		return nil, err
 	}
-	if err = r.prepare(); err == nil {
-		r.changes, err = trackChanges(ctx, a)
-	}
-	if err != nil {
-		r.client.close()
+	if r.tracker, err = dial(ctx, a); err != nil {
+		r.client.Close()
 		return nil, err
 	}
 	return r, nil
 }
 
-// prepare checks that the peer is a DistributedStorage, and counts its databases.
+// prepare checks that the peer is a DistributedStorage, counts its databases, and subscribes to all changes.
 func (r *snapshotReader) prepare() error {
-	if _, err := r.client.do("DS", "HELP"); hasErrorPrefix(err, "ERR unknown command") {
+	if _, err := r.client.Call("DS", "HELP"); hasErrorPrefix(err, "ERR unknown command") {
 		// Redis' SCAN may return a key twice, and Redis refuses to load a dump with duplicate keys.
 		return errors.New("the server is not a DistributedStorage router: to back up a Redis, use redis-cli --rdb FILE")
 	} else if err != nil && !hasErrorPrefix(err, "NOPERM") {
 		return err
 	}
-	for {
-		_, err := r.client.do("SELECT", strconv.Itoa(len(r.used)))
-		if hasErrorPrefix(err, noSuchDatabase) && len(r.used) > 0 {
-			return r.selectDB(0)
-		} else if err != nil {
-			return err
-		}
-		r.used = append(r.used, false)
-		r.db = len(r.used) - 1
+	databases, err := countDatabases(r.client)
+	if err = cmp.Or(err, r.tracker.Hello.Err()); err != nil { // invalidation messages need RESP3
+		return err
 	}
+	r.used, r.db = make([]bool, databases), unknownDB
+	_, err = r.tracker.Call("CLIENT", "TRACKING", "ON", "BCAST")
+	return err
 }
 
 func (r *snapshotReader) disconnect() {
-	r.client.close()
-	r.changes.stopTracking()
+	r.client.Close()
+	r.tracker.Close()
 }
 
 func (r *snapshotReader) selectDB(db int) error {
@@ -98,7 +92,7 @@ func (r *snapshotReader) selectDB(db int) error {
 		return nil
 	}
 	r.db = db
-	_, err := r.client.do("SELECT", strconv.Itoa(db))
+	_, err := r.client.Call("SELECT", strconv.Itoa(db))
 	return err
 }
 
@@ -109,7 +103,7 @@ const (
 )
 
 // batchSize returns how many keys to read next.
-func batchSize(keys [][]byte) (n int) {
+func batchSize(keys []string) (n int) {
 	for bytes := 0; n < min(len(keys), pageKeys) && bytes < pageBytes; n++ {
 		bytes += len(keys[n])
 	}
@@ -118,7 +112,8 @@ func batchSize(keys [][]byte) (n int) {
 
 // scanAll reads every key that exists throughout the scan, and most of the others.
 func (r *snapshotReader) scanAll(ctx context.Context) (err error) {
-	r.total, err = r.estimateKeys()
+	info, err := r.client.ReadInfo("keyspace")
+	r.total, _ = info.CountKeys()
 	for db := 0; db < len(r.used) && err == nil; db++ {
 		for cursor := "0"; err == nil; {
 			began := time.Now()
@@ -128,8 +123,8 @@ func (r *snapshotReader) scanAll(ctx context.Context) (err error) {
 			if r.reportProgress(); cursor == "0" {
 				break
 			}
-			if r.changes.needsDrain() {
-				keys, err := r.changes.drain()
+			if names, bytes := r.tracker.Changes.Size(); names > 100_000 || bytes > 16<<20 {
+				keys, err := r.drainChanges()
 				if err == nil {
 					err = r.rereadKeys(keys)
 				}
@@ -155,77 +150,37 @@ func (r *snapshotReader) throttle(ctx context.Context, began time.Time) error {
 	if r.Fast {
 		return ctx.Err()
 	}
-	return sleep(ctx, time.Since(began))
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
-	return ctx.Err()
-}
-
-// estimateKeys returns the approximate number of keys.
-func (r *snapshotReader) estimateKeys() (n int64, err error) {
-	info, err := r.client.do("INFO", "keyspace")
-	if hasErrorPrefix(err, "NOPERM") {
-		return 0, nil // only the progress bar needs it
-	} else if err != nil {
-		return 0, err
-	}
-	for line := range strings.Lines(string(slices.Concat(info...))) {
-		var db, keys int64
-		if _, err := fmt.Sscanf(line, "db%d:keys=%d", &db, &keys); err == nil {
-			n += keys
-		}
-	}
-	return n, nil
+	return respclient.Sleep(ctx, time.Since(began))
 }
 
 func (r *snapshotReader) scanPage(db int, cursor string) (next string, err error) {
 	if err := r.selectDB(db); err != nil {
 		return "", err
 	}
-	list, err := r.client.do("SCAN", cursor, "COUNT", strconv.Itoa(pageKeys))
+	page, err := r.client.Call("SCAN", cursor, "COUNT", strconv.Itoa(pageKeys))
 	if err != nil {
 		return "", err
 	}
-	if len(list) > 1 {
-		r.used[db] = true
+	next, keys, err := r.client.ParseScan(page)
+	if len(keys) == 0 {
+		return next, err
 	}
+	r.used[db] = true
 	// A pinned key has been reread, and is reread again if it changes.
-	keys := slices.DeleteFunc(list[1:], func(key []byte) bool { return r.isPinned(db, key) })
-	return string(list[0]), r.fetch(db, keys, true)
+	keys = slices.DeleteFunc(keys, func(key string) bool { return r.pinned[keyName{db, key}] != nil })
+	return next, r.fetch(db, keys, true)
 }
 
 // fetch reads keys and adds them to the spool.
-func (r *snapshotReader) fetch(db int, keys [][]byte, fromScan bool) error {
+func (r *snapshotReader) fetch(db int, keys []string, fromScan bool) error {
 	if err := r.selectDB(db); err != nil {
 		return err
 	}
 	for len(keys) > 0 {
 		n := batchSize(keys)
-		for _, key := range keys[:n] {
-			r.client.send("PEXPIRETIME", string(key))
-			r.client.send("GET", string(key))
-		}
-		if err := r.client.flush(); err != nil {
+		collections, err := r.readStrings(db, keys[:n], fromScan)
+		if err != nil {
 			return err
-		}
-		var collections [][]byte
-		for _, key := range keys[:n] {
-			if !fromScan { // only a reread replaces what skipIfDamaged has put into the spool
-				delete(r.damaged, keyName{db, string(key)})
-			}
-			rec := &dump.Record{DB: db, Key: key}
-			if err := r.readRecord(rec, fromScan); hasErrorPrefix(err, "WRONGTYPE") {
-				collections = append(collections, key)
-			} else if err = r.skipIfDamaged(rec, err); err != nil {
-				return err
-			}
 		}
 		if err := r.unpin(db, keys[:n]); err != nil {
 			return err
@@ -238,34 +193,40 @@ func (r *snapshotReader) fetch(db int, keys [][]byte, fromScan bool) error {
 	return nil
 }
 
-// readRecord reads the replies to PEXPIRETIME and GET for one key, and adds the result to the spool.
-func (r *snapshotReader) readRecord(rec *dump.Record, fromScan bool) error {
-	expiry, err := r.client.readHeader()
-	if isErrorReply(err) {
-		if _, valueErr := r.client.readStrings(nil); valueErr != nil && !isErrorReply(valueErr) {
-			return valueErr
+// readStrings streams the strings among the keys into the spool, and returns the keys of collections.
+func (r *snapshotReader) readStrings(db int, keys []string, fromScan bool) (collections []string, err error) {
+	var p respclient.Pipeline
+	for _, key := range keys {
+		p.Add("PEXPIRETIME", key).Add("GET", key)
+		if !fromScan { // only a reread replaces what skipIfDamaged has put into the spool
+			delete(r.damaged, keyName{db, key})
 		}
 	}
-	if err != nil {
+	var expiry respclient.Reply
+	err = r.client.Stream(&p, func(i int, in *respclient.Reader) error {
+		header, err := in.ReadHeader()
+		if i%2 == 0 || err != nil {
+			expiry = header
+			return err
+		}
+		value := &io.LimitedReader{R: in, N: header.N}
+		rec := &dump.Record{DB: db, Key: []byte(keys[i/2]), Expiry: max(0, expiry.N), Size: header.N, Value: value}
+		switch refusal := cmp.Or(expiry.Err(), header.Err()); {
+		case hasErrorPrefix(refusal, "WRONGTYPE"):
+			collections = append(collections, keys[i/2])
+		case refusal != nil:
+			err = r.skipIfDamaged(rec, refusal)
+		case header.IsNull():
+			err = r.putDeleted(db, rec.Key)
+		default:
+			if err = r.put(rec, fromScan); fromScan {
+				r.done++
+			}
+		}
+		if err == nil && header.Kind == '$' {
+			_, err = in.Discard(int(value.N) + len("\r\n"))
+		}
 		return err
-	}
-	rec.Expiry = max(0, expiry.n)
-	value, err := r.client.readHeader()
-	if err != nil {
-		return err
-	}
-	if value.n < 0 {
-		return r.putDeleted(rec.DB, rec.Key)
-	}
-	if fromScan {
-		r.done++
-	}
-	rec.Size, rec.Value = value.n, io.LimitReader(r.client.r, value.n)
-	if err = r.put(rec, fromScan); err == nil {
-		_, err = r.client.r.Discard(2)
-	}
-	if r.client.broken != nil && err != nil {
-		return connLostError{r.client.broken}
-	}
-	return err
+	})
+	return collections, err
 }

@@ -187,7 +187,7 @@ func TestUnderPressure(t *testing.T) {
 	clients.Wait()
 }
 
-// A backup fails if keys are unreadable, and keeps the old file.
+// A backup fails if keys stay unreadable, and keeps the old file.
 func TestWithoutServers(t *testing.T) {
 	c := embedtest.New(t, embed.RouterConfig{})
 	fill(t, connect(t, c), 10, "v")
@@ -196,8 +196,11 @@ func TestWithoutServers(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.KillServer(0, 1)
-	if _, err := transfer.Backup(t.Context(), addressOf(c), path, quiet()); err == nil || !strings.Contains(err.Error(), "NOSERVER") {
-		t.Error(err)
+	o, retried := quiet(), false
+	o.Note = func(string) { retried = true }
+	a := transfer.Address{Host: c.Addr(), Timeout: 3 * time.Second}
+	if _, err := transfer.Backup(t.Context(), a, path, o); !strings.Contains(fmt.Sprint(err), "NOSERVER") || !retried {
+		t.Error(retried, err)
 	}
 	if n := len(readBackup(t, path)); n != 10 {
 		t.Errorf("the old file has %d keys", n)

@@ -3,6 +3,8 @@ package transfer
 import (
 	"strconv"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 )
 
 // writePause pauses the writes of clients, so that the rounds of a backup end. A pause expires by itself,
@@ -46,7 +48,7 @@ func (p *writePause) needsGap(left time.Duration) bool { return p.isLong() && le
 
 // renew keeps writes paused for the next batch of a round. The last one took batch, and left is the
 // estimate for the rest of the round.
-func (p *writePause) renew(c *conn, batch, left time.Duration) error {
+func (p *writePause) renew(c *respclient.Conn, batch, left time.Duration) error {
 	if !p.coversRound() || time.Until(p.until) > 2*batch {
 		return nil
 	}
@@ -57,12 +59,12 @@ func (p *writePause) renew(c *conn, batch, left time.Duration) error {
 }
 
 // extend pauses writes for d from now, but for at most a second.
-func (p *writePause) extend(c *conn, d time.Duration) error {
+func (p *writePause) extend(c *respclient.Conn, d time.Duration) error {
 	if p.denied != nil {
 		return nil
 	}
 	d = min(max(d, 5*time.Millisecond), time.Second)
-	_, err := c.do("CLIENT", "PAUSE", strconv.FormatInt(d.Milliseconds(), 10), "WRITE")
+	_, err := c.Call("CLIENT", "PAUSE", strconv.FormatInt(d.Milliseconds(), 10), "WRITE")
 	if hasErrorPrefix(err, "NOPERM") {
 		p.denied = err
 		return nil

@@ -1,11 +1,7 @@
-package migrate
+package psync
 
 import (
-	"bufio"
-	"errors"
 	"io"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -107,38 +103,4 @@ func (b *backlog) close() {
 		_ = s.Close()
 	}
 	b.segments, b.read = nil, b.written
-}
-
-var errStreamFormat = errors.New("the replication stream is not in the Redis protocol")
-
-// readCommand reads a command of a replication stream. An empty line is a command without words. An argument
-// that no store accepts is replaced by a shorter one that no store accepts either.
-func readCommand(in *bufio.Reader) (words []string, err error) {
-	count, err := readLength(in, '*')
-	for ; count > 0 && err == nil; count-- {
-		var size int64
-		var word string
-		if size, err = readLength(in, '$'); err == nil && size > maxBulkBytes {
-			word = strings.Repeat("?", maxBulkBytes+1)
-			_, err = io.CopyN(io.Discard, in, size+2)
-		} else if err == nil {
-			word, err = readBulk(in, size)
-		}
-		words = append(words, word)
-	}
-	return words, err
-}
-
-func readLength(in *bufio.Reader, kind byte) (int64, error) {
-	line, err := in.ReadSlice('\n')
-	if err != nil || kind == '*' && len(line) <= 2 {
-		return 0, err
-	} else if len(line) < 4 || line[0] != kind {
-		return 0, errStreamFormat
-	}
-	n, err := strconv.ParseUint(string(line[1:len(line)-2]), 10, 62)
-	if err != nil {
-		return 0, errStreamFormat
-	}
-	return int64(n), nil
 }

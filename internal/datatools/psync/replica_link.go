@@ -1,4 +1,4 @@
-package migrate
+package psync
 
 import (
 	"bufio"
@@ -14,13 +14,15 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/datatools/scratch"
 	"github.com/distributedstorage/ds/internal/transport/endpoint"
 )
 
 // replicaLink is one connection of a feed.
 type replicaLink struct {
-	*feed
+	*Feed
 	name           string
 	socket         net.Conn
 	in             *bufio.Reader
@@ -30,7 +32,7 @@ type replicaLink struct {
 
 // Read implements io.Reader. A source sends a newline each second until the snapshot begins, and later PINGs.
 func (l *replicaLink) Read(p []byte) (int, error) {
-	_ = l.socket.SetReadDeadline(time.Now().Add(time.Duration(l.m.replyTimeout.Load())))
+	_ = l.socket.SetReadDeadline(time.Now().Add(l.cfg.ReplyTimeout()))
 	n, err := l.socket.Read(p)
 	if err != nil {
 		err = l.connectionError(err)
@@ -39,47 +41,45 @@ func (l *replicaLink) Read(p []byte) (int, error) {
 }
 
 func (l *replicaLink) connectionError(err error) error {
-	return transientError{fmt.Errorf("the replication link to %s failed: %w", l.name, err)}
+	return respclient.Transientf("the replication link to %s failed: %w", l.name, err)
 }
 
 // ask sends a command, and returns the first line of its reply.
-func (l *replicaLink) ask(words ...string) (reply, error) {
-	if _, err := l.socket.Write(new(pipeline).add(words...).buf); err != nil {
-		return reply{}, l.connectionError(err)
+func (l *replicaLink) ask(words ...string) (respclient.Reply, error) {
+	if _, err := l.socket.Write(dump.AppendCommand(nil, words...)); err != nil {
+		return respclient.Reply{}, l.connectionError(err)
 	}
 	return l.readLine()
 }
 
-func (l *replicaLink) readLine() (reply, error) {
+func (l *replicaLink) readLine() (respclient.Reply, error) {
 	for {
 		line, err := l.in.ReadSlice('\n')
 		if errors.Is(err, bufio.ErrBufferFull) {
-			return reply{}, replicationRefused{fmt.Errorf("%s: %w", l.name, errProtocol)}
+			return respclient.Reply{}, Refused{fmt.Errorf("%s: %w", l.name, respclient.ErrProtocol)}
 		} else if line = bytes.TrimSpace(line); err != nil {
-			return reply{}, err
+			return respclient.Reply{}, err
 		} else if len(line) == 0 {
 			continue
 		}
-		r := reply{kind: line[0], text: string(line[1:])}
-		if r.isTransient() || r.hasCode("NOMASTERLINK") {
+		r := respclient.Reply{Kind: line[0], Text: string(line[1:])}
+		if r.IsTransient() {
 			l.awaitsSnapshot = false
-			return r, transientError{fmt.Errorf("%s replied with %s", l.name, r.text)}
+			return r, respclient.Transientf("%s replied with %s", l.name, r.Text)
 		}
 		return r, nil
 	}
 }
 
 func (l *replicaLink) connect(ctx context.Context) (err error) {
-	e := l.m.cfg.Source
+	e := l.cfg.Source
 	l.update(func() { e.Addr = l.mu.addr })
-	l.name, l.in = sourceSide.name+" at "+e.Addr, bufio.NewReaderSize(l, 256<<10)
-	attempt, cancel := context.WithTimeout(ctx, l.m.cfg.Timeout)
+	l.name, l.in = "the source at "+e.Addr, bufio.NewReaderSize(l, 256<<10)
+	attempt, cancel := context.WithTimeout(ctx, l.cfg.ConnectTimeout)
 	defer cancel()
 	socket, err := endpoint.Connect(attempt, e.Addr, e.TLS, func(_ context.Context, c net.Conn) (net.Conn, error) { return c, nil })
-	if failure, ok := errors.AsType[*endpoint.Error](err); ok {
-		return e.explainDial(sourceSide, failure, l.m.cfg.Timeout)
-	} else if err != nil {
-		return l.connectionError(err)
+	if err != nil {
+		return l.cfg.ExplainDial(err)
 	}
 	l.update(func() { l.socket, l.mu.socket = socket, socket })
 	return nil
@@ -91,12 +91,12 @@ func (l *replicaLink) run(ctx context.Context) error {
 	}
 	defer context.AfterFunc(ctx, func() { _ = l.socket.Close() })()
 	// A refusal of any of these shows in the reply to PSYNC.
-	for _, words := range [][]string{l.m.cfg.Source.loginCommand(), {"CLIENT", "SETNAME", "dsctl"}, {"REPLCONF", "capa", "eof", "capa", "psync2"}} {
+	for _, words := range [][]string{l.cfg.Source.LoginCommand(), {"CLIENT", "SETNAME", "dsctl"}, {"REPLCONF", "capa", "eof", "capa", "psync2"}} {
 		if _, err := l.ask(words...); err != nil {
 			return err
 		}
 	}
-	var h *history
+	var h *History
 	id, offset := "?", int64(-1)
 	l.update(func() {
 		if h = l.mu.history; l.mu.id != "" {
@@ -109,31 +109,31 @@ func (l *replicaLink) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	switch fields := append(strings.Fields(r.text), "", "", ""); {
-	case r.kind == '+' && fields[0] == "CONTINUE" && offset >= 0:
+	switch fields := append(strings.Fields(r.Text), "", "", ""); {
+	case r.Kind == '+' && fields[0] == "CONTINUE" && offset >= 0:
 		l.update(func() {
 			if l.mu.err = nil; l.mu.id != "" {
 				l.mu.id = cmp.Or(fields[1], id)
 			}
 		})
-	case r.kind == '+' && fields[0] == "FULLRESYNC" && fields[2] != "":
-		if h, err = l.receiveSnapshot(fields[1], toInt(fields[2])); err != nil {
+	case r.Kind == '+' && fields[0] == "FULLRESYNC" && fields[2] != "":
+		if h, err = l.receiveSnapshot(fields[1], respclient.ToInt(fields[2])); err != nil {
 			return err
 		}
 	default:
-		return replicationRefused{fmt.Errorf("%s refuses PSYNC: %.100s", l.name, r.text)}
+		return Refused{fmt.Errorf("%s refuses PSYNC: %.100s", l.name, r.Text)}
 	}
 	l.streamed = true
 	return l.receiveStream(h)
 }
 
 // receiveSnapshot begins a new history.
-func (l *replicaLink) receiveSnapshot(id string, offset int64) (*history, error) {
+func (l *replicaLink) receiveSnapshot(id string, offset int64) (*History, error) {
 	l.awaitsSnapshot = true
 	var cause error // nil if the follower has requested the snapshot, and has said why
 	l.update(func() { cause, l.mu.id, l.mu.err = l.mu.err, "", nil })
 	if l.forked && cause != nil {
-		l.m.cfg.Note(fmt.Sprintf("replication cannot resume, so the source sends a new snapshot: %v", cause))
+		l.cfg.Note(fmt.Sprintf("replication cannot resume, so the source sends a new snapshot: %v", cause))
 	}
 	l.forked = true
 	header, err := l.readLine()
@@ -142,25 +142,26 @@ func (l *replicaLink) receiveSnapshot(id string, offset int64) (*history, error)
 	}
 	file, err := scratch.New("")
 	if err != nil {
-		return nil, replicationRefused{err}
+		return nil, Refused{err}
 	}
-	if mark, diskless := strings.CutPrefix(header.text, "EOF:"); header.kind == '$' && diskless && len(mark) == 40 {
+	if mark, diskless := strings.CutPrefix(header.Text, "EOF:"); header.Kind == '$' && diskless && len(mark) == 40 {
 		err = copyUntil(file, l.in, []byte(mark))
-	} else if header.kind == '$' && toInt(header.text) > 0 {
-		_, err = io.CopyN(struct{ io.Writer }{file}, l.in, toInt(header.text)) // ReadFrom would skip the check of free space
+	} else if header.Kind == '$' && respclient.ToInt(header.Text) > 0 {
+		_, err = io.CopyN(struct{ io.Writer }{file}, l.in, respclient.ToInt(header.Text)) // ReadFrom would skip the check of free space
 	} else {
-		err = fmt.Errorf("%s sends no snapshot: %.100s", l.name, header.text)
+		err = fmt.Errorf("%s sends no snapshot: %.100s", l.name, header.Text)
 	}
 	if err != nil {
-		if _ = file.Close(); !isTransient(err) {
-			err = replicationRefused{err}
+		if _ = file.Close(); !respclient.IsTransient(err) {
+			err = Refused{err}
 		}
 		return nil, err
 	}
-	h := &history{snapshot: file, start: offset, backlog: newBacklog(offset)}
+	h := &History{Snapshot: file, Start: offset, backlog: newBacklog(offset)}
+	h.in = respclient.NewReader(h.backlog)
 	l.update(func() {
 		if l.mu.history != nil && !l.mu.taken {
-			l.mu.history.close()
+			l.mu.history.Close()
 		}
 		l.mu.history, l.mu.id, l.mu.taken = h, id, false
 	})
@@ -191,15 +192,15 @@ func copyUntil(to io.Writer, in *bufio.Reader, mark []byte) error {
 // receiveStream appends to the backlog until the connection fails. It acknowledges only what the store has,
 // so that WAIT on the source counts no copy that a crash of this process would lose. After a diskless
 // snapshot the stream begins only with an acknowledgement.
-func (l *replicaLink) receiveStream(h *history) error {
+func (l *replicaLink) receiveStream(h *History) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer l.socket.Close()
 	defer cancel()
 	wg.Go(func() {
-		for err := error(nil); err == nil; err = cmp.Or(err, sleep(ctx, ackInterval)) {
-			_, err = l.socket.Write(new(pipeline).add("REPLCONF", "ACK", strconv.FormatInt(h.applied.Load(), 10)).buf)
+		for err := error(nil); err == nil; err = cmp.Or(err, respclient.Sleep(ctx, ackInterval)) {
+			_, err = l.socket.Write(dump.AppendCommand(nil, "REPLCONF", "ACK", strconv.FormatInt(h.applied.Load(), 10)))
 		}
 	})
 	for buf := make([]byte, 256<<10); ; l.update(func() {}) {

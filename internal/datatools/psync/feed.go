@@ -1,20 +1,28 @@
-package migrate
+package psync
 
 import (
 	"context"
 	"fmt"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/datatools/scratch"
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 )
 
-// feed receives the replication stream of one primary as a replica does, and keeps it on disk. It reconnects
+// Config describes the source of a Feed.
+type Config struct {
+	Source         respclient.Endpoint
+	ConnectTimeout time.Duration
+	ReplyTimeout   func() time.Duration
+	ExplainDial    func(error) error // words a failure to connect, and decides whether it is transient
+	Note           func(text string) // receives events that the operator should see
+}
+
+// Feed receives the replication stream of one primary as a replica does, and keeps it on disk. It reconnects
 // by itself, so that it resumes within the source's backlog even while the follower is busy with a snapshot.
-type feed struct {
-	m       *Migration
+type Feed struct {
+	cfg     Config
 	cancel  context.CancelFunc
 	done    chan struct{}
 	changed chan struct{} // signaled when mu or the backlog has changed
@@ -23,7 +31,7 @@ type feed struct {
 		sync.Mutex
 		addr    string
 		socket  net.Conn // nil while disconnected
-		history *history // nil until a snapshot is complete
+		history *History // nil until a snapshot is complete
 		id      string   // the replication ID under which history continues; "": a new snapshot is needed
 		err     error    // why it is disconnected
 		// mismatches counts the positions in a row that have had another ID.
@@ -32,21 +40,10 @@ type feed struct {
 	}
 }
 
-// history is a snapshot, and the stream that follows it.
-type history struct {
-	snapshot *scratch.File
-	start    int64 // the snapshot's replication offset
-	backlog  *backlog
-	applied  atomic.Int64 // the offset that the store has reached; 0 until it has the snapshot
-}
+// Refused means that the source can't be followed by replication.
+type Refused struct{ Cause error }
 
-func (h *history) close() {
-	_ = h.snapshot.Close()
-	h.backlog.close()
-}
-
-// replicationRefused means that the source can't be followed by replication.
-type replicationRefused struct{ error }
+func (r Refused) Error() string { return r.Cause.Error() }
 
 const (
 	// maxFailedSnapshots limits the attempts in a row, since each one makes the source fork.
@@ -56,24 +53,26 @@ const (
 	ackInterval   = 100 * time.Millisecond
 )
 
-func (m *Migration) startFeed(ctx context.Context, addr string) *feed {
-	f := &feed{m: m, done: make(chan struct{}), changed: make(chan struct{}, 1)}
-	f.mu.addr = addr
+// Start returns a feed that connects in the background.
+func Start(ctx context.Context, cfg Config) *Feed {
+	f := &Feed{cfg: cfg, done: make(chan struct{}), changed: make(chan struct{}, 1)}
+	f.mu.addr = cfg.Source.Addr
 	ctx, f.cancel = context.WithCancel(ctx)
 	go f.run(ctx)
 	return f
 }
 
-func (f *feed) close() {
+// Close disconnects, and waits for the feed's goroutines.
+func (f *Feed) Close() {
 	f.cancel()
 	<-f.done
 	if f.mu.history != nil && !f.mu.taken {
-		f.mu.history.close()
+		f.mu.history.Close()
 	}
 }
 
 // update changes mu, and wakes the follower.
-func (f *feed) update(change func()) {
+func (f *Feed) update(change func()) {
 	f.mu.Lock()
 	change()
 	f.mu.Unlock()
@@ -83,8 +82,8 @@ func (f *feed) update(change func()) {
 	}
 }
 
-// redirect makes the feed use another address.
-func (f *feed) redirect(addr string) {
+// Redirect makes the feed use another address.
+func (f *Feed) Redirect(addr string) {
 	f.update(func() {
 		if f.mu.addr != addr {
 			f.mu.addr = addr
@@ -93,24 +92,24 @@ func (f *feed) redirect(addr string) {
 	})
 }
 
-// requestSnapshot abandons the current history.
-func (f *feed) requestSnapshot() {
+// RequestSnapshot abandons the current history.
+func (f *Feed) RequestSnapshot() {
 	f.update(func() {
 		f.mu.id = ""
 		f.disconnectLocked()
 	})
 }
 
-func (f *feed) disconnectLocked() {
+func (f *Feed) disconnectLocked() {
 	if f.mu.socket != nil {
 		_ = f.mu.socket.Close()
 		f.mu.socket = nil
 	}
 }
 
-// await returns the history that includes a position of the source. The caller must close it. It returns nil
+// Await returns the history that includes a position of the source. The caller must close it. It returns nil
 // if that takes more than a moment, with an error if the feed is disconnected.
-func (f *feed) await(ctx context.Context, id string, offset int64) (*history, error) {
+func (f *Feed) Await(ctx context.Context, id string, offset int64) (*History, error) {
 	timer := time.NewTimer(time.Second)
 	defer timer.Stop()
 	for late := false; ; {
@@ -127,12 +126,12 @@ func (f *feed) await(ctx context.Context, id string, offset int64) (*history, er
 	}
 }
 
-// find is one attempt of await.
-func (f *feed) find(id string, offset int64) (_ *history, giveUp bool, err error) {
+// find is one attempt of Await.
+func (f *Feed) find(id string, offset int64) (_ *History, giveUp bool, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch h, err := f.mu.history, f.mu.err; {
-	case err != nil && !isTransient(err):
+	case err != nil && !respclient.IsTransient(err):
 		return nil, true, err
 	case f.mu.id == "":
 	case f.mu.id != id: // a primary takes a new ID for its first replica, so the position may be the older one
@@ -150,33 +149,35 @@ func (f *feed) find(id string, offset int64) (_ *history, giveUp bool, err error
 	return nil, false, f.mu.err
 }
 
-func (f *feed) lacksSnapshot() bool {
+// LacksSnapshot reports whether the feed is waiting for a snapshot.
+func (f *Feed) LacksSnapshot() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.mu.id == ""
 }
 
-func (f *feed) run(ctx context.Context) {
+func (f *Feed) run(ctx context.Context) {
 	defer close(f.done)
-	for failures, delay := 0, time.Duration(0); sleep(ctx, delay) == nil; {
-		l := &replicaLink{feed: f}
+	var outage respclient.Outage
+	for failures := 0; ; {
+		l := &replicaLink{Feed: f}
 		err := l.run(ctx)
-		if delay = min(max(2*delay, 25*time.Millisecond), 400*time.Millisecond); l.streamed {
-			failures, delay = 0, 10*time.Millisecond
+		if l.streamed {
+			failures, outage = 0, respclient.Outage{}
 		} else if l.awaitsSnapshot {
 			failures++
 		}
-		if isTransient(err) && failures == maxFailedSnapshots {
-			err = replicationRefused{fmt.Errorf("%d transfers of a snapshot have failed (%s); if the source's log names its "+
+		if respclient.IsTransient(err) && failures == maxFailedSnapshots {
+			err = Refused{fmt.Errorf("%d transfers of a snapshot have failed (%s); if the source's log names its "+
 				"output buffer limits, raise client-output-buffer-limit for replicas", failures, err)}
 		}
 		f.update(func() {
-			if f.mu.socket != nil || l.socket == nil || !isTransient(err) { // else it was closed on purpose
+			if f.mu.socket != nil || l.socket == nil || !respclient.IsTransient(err) { // else it was closed on purpose
 				f.mu.err = err
 			}
 			f.disconnectLocked()
 		})
-		if !isTransient(err) {
+		if !respclient.IsTransient(err) || outage.BackOff(ctx) != nil {
 			return
 		}
 	}

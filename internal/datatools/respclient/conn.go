@@ -1,0 +1,231 @@
+package respclient
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/datatools/dump"
+)
+
+const (
+	// keepaliveInterval is well below one second, the minimum of a server's "timeout" setting.
+	keepaliveInterval = 300 * time.Millisecond
+	// silenceTick is the unit in which silence is counted. A stall of this process counts as one tick.
+	silenceTick = 100 * time.Millisecond
+	writeBytes  = 64 << 10
+)
+
+// Conn is a pipelining connection. One goroutine reads at all times, so neither replies nor invalidation
+// messages pile up in the server. Only Close may be called concurrently with another method.
+type Conn struct {
+	Options
+	Hello   Reply     // the reply to HELLO; an error if the server speaks RESP2 only
+	Changes ChangeSet // filled after CLIENT TRACKING
+	Peer    string    // the server's IP address and port
+
+	socket   net.Conn
+	silence  atomic.Int64 // nanoseconds for which a reply has been due and no byte has moved
+	writeMu  sync.Mutex   // held for a whole pipeline, so that no PING enters a transaction
+	out      *bufio.Writer
+	answered chan struct{} // signaled when mu.awaited reaches 0
+	ended    chan struct{} // closed when readLoop has returned
+	tasks    sync.WaitGroup
+	mu       struct {
+		sync.Mutex
+		due     []func(*Reader) error // reads the reply, for each command without one
+		awaited int                   // how many of them Wait needs
+		err     error
+	}
+}
+
+// send buffers commands. The connection's goroutine calls read for each reply. An error of write or read
+// leaves a command or a reply incomplete, so it closes the connection.
+func (c *Conn) send(commands int, write func(*bufio.Writer) error, read func(*Reader) error) error {
+	c.writeMu.Lock()
+	defer c.writeMu.Unlock()
+	c.mu.Lock()
+	for range commands {
+		c.mu.due = append(c.mu.due, read)
+	}
+	err := c.mu.err
+	c.mu.Unlock()
+	if err == nil {
+		err = write(c.out)
+	}
+	if err != nil {
+		return c.fail(err)
+	}
+	return nil
+}
+
+// Send sends a pipeline without waiting. An error reply closes the connection, and a later call returns it.
+func (c *Conn) Send(p *Pipeline) error { return c.send(p.Len(), p.write, expectSuccess) }
+
+// SendSet is like Send, for the command that sets a string. It streams the value.
+func (c *Conn) SendSet(r *dump.Record) error {
+	return c.send(1, func(w *bufio.Writer) error { return dump.WriteSet(w, r) }, expectSuccess)
+}
+
+func expectSuccess(in *Reader) error {
+	r, err := in.ReadReply()
+	return cmp.Or(err, r.Err())
+}
+
+// Flush writes the buffered commands to the socket. Wait reports a failure.
+func (c *Conn) Flush() { _ = c.send(0, (*bufio.Writer).Flush, nil) }
+
+// Wait returns once every command that was sent has its reply, or the connection has failed.
+func (c *Conn) Wait() error {
+	c.mu.Lock()
+	if c.mu.awaited = len(c.mu.due); c.mu.awaited == 0 {
+		c.answered <- struct{}{}
+	}
+	c.mu.Unlock()
+	c.Flush()
+	select {
+	case <-c.answered:
+		return nil
+	case <-c.ended:
+	}
+	select {
+	case <-c.answered: // an error reply may explain why the server hung up
+		return nil
+	default:
+		return c.fail(net.ErrClosed)
+	}
+}
+
+// Stream runs a pipeline, and calls read with the index of each command when its reply arrives. read must
+// consume that reply, and must not use the connection. An error from read closes the connection.
+func (c *Conn) Stream(p *Pipeline, read func(i int, in *Reader) error) error {
+	if p.Len() == 0 {
+		return nil
+	}
+	i := -1
+	_ = c.send(p.Len(), p.write, func(in *Reader) error { i++; return read(i, in) }) // Wait returns the error
+	return c.Wait()
+}
+
+func (c *Conn) readLoop(ctx context.Context) {
+	defer close(c.ended)
+	defer context.AfterFunc(ctx, func() { _ = c.lose(ctx.Err()) })()
+	in := NewReader(timedSocket{c})
+	var err error
+	for err == nil {
+		err = c.receive(in)
+	}
+	if errors.Is(err, ErrProtocol) {
+		_ = c.lose(err)
+	} else {
+		_ = c.fail(err)
+	}
+}
+
+// receive reads one reply or push message.
+func (c *Conn) receive(in *Reader) error {
+	kind, err := in.Peek(1)
+	if err != nil {
+		return err
+	}
+	c.mu.Lock()
+	due := c.mu.due
+	c.mu.Unlock()
+	if kind[0] == '>' || len(due) == 0 {
+		r, err := in.ReadReply()
+		if err != nil || r.Kind != '>' { // a server that rejects a connection sends an unsolicited error
+			return c.lose(cmp.Or(err, r.Err(), ErrProtocol))
+		}
+		c.Changes.addInvalidation(r)
+		return nil
+	}
+	if err := due[0](in); err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.due[0], c.mu.due = nil, c.mu.due[1:]
+	if c.mu.awaited--; c.mu.awaited == 0 {
+		c.answered <- struct{}{}
+	}
+	return nil
+}
+
+// keepAlive pings until the connection ends, so that the server does not close it as idle.
+func (c *Conn) keepAlive() {
+	ping := new(Pipeline).Add("PING")
+	for {
+		select {
+		case <-c.ended:
+			return
+		case <-time.After(keepaliveInterval):
+		}
+		if c.silence.Load() == 0 { // writing would hide the silence
+			_ = c.send(1, ping.write, func(in *Reader) error { _, err := in.ReadReply(); return err })
+		}
+		c.Flush()
+	}
+}
+
+// timedSocket closes the connection when the socket fails, or the server stays silent while a reply is due.
+type timedSocket struct{ *Conn }
+
+func (s timedSocket) Read(p []byte) (int, error) {
+	for {
+		_ = s.socket.SetReadDeadline(time.Now().Add(silenceTick))
+		if n, err := s.socket.Read(p); n > 0 {
+			s.silence.Store(0)
+			return n, nil
+		} else if !errors.Is(err, os.ErrDeadlineExceeded) {
+			return 0, s.lose(err)
+		}
+		s.mu.Lock()
+		due := len(s.mu.due) > 0
+		s.mu.Unlock()
+		if timeout := s.ReplyTimeout(); due && s.silence.Add(int64(silenceTick)) > int64(timeout) {
+			return 0, s.lose(fmt.Errorf("%w within %s (--timeout)", ErrSilent, timeout))
+		}
+	}
+}
+
+func (s timedSocket) Write(p []byte) (int, error) {
+	for part := range slices.Chunk(p, writeBytes) {
+		if _, err := s.socket.Write(part); err != nil {
+			return 0, s.lose(err)
+		}
+		s.silence.Store(0)
+	}
+	return len(p), nil
+}
+
+// lose is fail for a cause that a new connection may cure.
+func (c *Conn) lose(cause error) error {
+	return c.fail(Transientf("the connection to %s failed: %w", c.Name, cause))
+}
+
+// fail closes the connection, and returns the cause of the first call.
+func (c *Conn) fail(cause error) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.mu.err == nil {
+		c.mu.err = cause
+		_ = c.socket.SetDeadline(time.Now()) // unblocks a write, which a TLS connection's Close waits for
+		_ = c.socket.Close()
+	}
+	return c.mu.err
+}
+
+// Close ends the connection and waits for its goroutines. It returns nil.
+func (c *Conn) Close() error {
+	_ = c.lose(net.ErrClosed)
+	c.tasks.Wait()
+	return nil
+}

@@ -1,0 +1,58 @@
+package respclient
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestMalformedRepliesAreErrors(t *testing.T) {
+	for _, text := range []string{
+		"HTTP/1.1 400 Bad Request\r\n", "$99999999999\r\n", "*99999999999\r\n", "$5\r\nab", ":x\r\n", "\n", strings.Repeat("*1\r\n", 100) + ":1\r\n",
+	} {
+		if _, err := NewReader(strings.NewReader(text)).ReadReply(); err == nil {
+			t.Errorf("%.30q was accepted", text)
+		}
+	}
+}
+
+// Neither an idle connection nor a slow caller times out, and the keepalive does not hide a silent server.
+func TestOnlySilenceTimesOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		replies := make(chan string, 100)
+		go func() {
+			for reply := range replies {
+				_, _ = io.WriteString(far, reply)
+			}
+		}()
+		go func() {
+			defer close(replies)
+			in := NewReader(far)
+			for r, err := in.ReadReply(); err == nil && r.Items[0].Text != "FREEZE"; r, err = in.ReadReply() {
+				replies <- "+" + r.Items[0].Text + "\r\n"
+			}
+			_, _ = io.Copy(io.Discard, far)
+		}()
+		ctx, cancel := context.WithTimeout(t.Context(), 32*time.Second)
+		defer cancel()
+		c := open(ctx, near, Options{ReplyTimeout: func() time.Duration { return time.Second }})
+		defer c.Close()
+		<-time.After(10 * time.Second)
+		var got string
+		err := c.Stream(new(Pipeline).Add("A").Add("B"), func(_ int, in *Reader) error {
+			r, err := in.ReadReply()
+			got += r.Text
+			return cmp.Or(err, Sleep(ctx, 10*time.Second))
+		})
+		if _, silence := c.Call("FREEZE"); err != nil || got != "AB" || !errors.Is(silence, ErrSilent) || !IsTransient(silence) {
+			t.Error(got, err, silence)
+		}
+	})
+}

@@ -1,0 +1,89 @@
+package respclient
+
+import (
+	"bufio"
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/distributedstorage/ds/internal/datatools/dump"
+)
+
+// Pipeline is a batch of encoded commands.
+type Pipeline struct {
+	buf      []byte
+	commands int
+}
+
+// Add appends a command.
+func (p *Pipeline) Add(words ...string) *Pipeline {
+	p.buf, p.commands = dump.AppendCommand(p.buf, words...), p.commands+1
+	return p
+}
+
+// AddAll appends several commands.
+func (p *Pipeline) AddAll(commands [][]string) *Pipeline {
+	for _, words := range commands {
+		p.Add(words...)
+	}
+	return p
+}
+
+// AddForKeys appends one command that has all the keys as its arguments.
+func (p *Pipeline) AddForKeys(command string, keys []string) {
+	p.Add(append([]string{command}, keys...)...)
+}
+
+// Select appends a SELECT.
+func (p *Pipeline) Select(db int) *Pipeline { return p.Add("SELECT", strconv.Itoa(db)) }
+
+// Len returns the number of commands.
+func (p *Pipeline) Len() int { return p.commands }
+
+func (p *Pipeline) write(w *bufio.Writer) error {
+	_, err := w.Write(p.buf)
+	return err
+}
+
+// Do runs a pipeline and returns one reply for each command. A transient error reply fails the whole call, so
+// that it is never taken for an unsupported command. Other error replies are left to the caller.
+func (c *Conn) Do(p *Pipeline) ([]Reply, error) {
+	replies := make([]Reply, p.Len())
+	err := c.Stream(p, func(i int, in *Reader) (err error) {
+		replies[i], err = in.ReadReply()
+		return err
+	})
+	if err != nil {
+		return nil, err
+	} else if i := slices.IndexFunc(replies, Reply.IsTransient); i >= 0 {
+		return nil, fmt.Errorf("%s replied with %w", c.Name, replies[i].Err())
+	}
+	return replies, nil
+}
+
+// Ask is Do for one command.
+func (c *Conn) Ask(words ...string) (Reply, error) {
+	replies, err := c.Do(new(Pipeline).Add(words...))
+	if err != nil {
+		return Reply{}, err
+	}
+	return replies[0], nil
+}
+
+// CallAll is like Do, but any error reply is an error.
+func (c *Conn) CallAll(p *Pipeline) ([]Reply, error) {
+	replies, err := c.Do(p)
+	return replies, cmp.Or(err, Reply{Items: replies}.Err())
+}
+
+// Call is CallAll for one command.
+func (c *Conn) Call(words ...string) (Reply, error) {
+	r, err := c.Ask(words...)
+	return r, cmp.Or(err, r.Err())
+}
+
+// RefusalError returns the error for a reply that refuses an operation.
+func (c *Conn) RefusalError(operation string, r Reply) error {
+	return fmt.Errorf("%s refuses %s: %w", c.Name, operation, Refusal(r.Text))
+}

@@ -1,0 +1,139 @@
+package respclient
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/rdb"
+)
+
+// sliceMembers is how many members one DS SNAPSHOT READ asks for. The store also limits the bytes of a reply.
+const sliceMembers = 4000
+
+// Snapshot is a collection of a store as of one moment. It ends with its connection.
+type Snapshot struct {
+	dump.Record    // without Members
+	id             string
+	wordsPerMember int64
+}
+
+// ParseSnapshot parses the reply to DS SNAPSHOT TAKE.
+func ParseSnapshot(db int, key string, taken Reply) (*Snapshot, error) {
+	fields := taken.Items // ID, type, length, expiry
+	if len(fields) < 4 {
+		return nil, cmp.Or(taken.Err(), ErrProtocol)
+	}
+	name, fieldsExpire := strings.CutSuffix(fields[1].Text, "-with-expiry")
+	t, known := dump.ParseType(name)
+	if !known {
+		return nil, fmt.Errorf("%q has the type %.40q, which is newer than this dsctl", key, fields[1].Text)
+	}
+	r := dump.Record{DB: db, Key: []byte(key), Type: t, FieldsExpire: fieldsExpire, Len: fields[2].N, Expiry: max(0, fields[3].N)}
+	s := &Snapshot{r, strconv.FormatInt(fields[0].N, 10), int64(dump.CommandsOf(t).WordsPerMember)}
+	if fieldsExpire {
+		s.wordsPerMember++
+	}
+	return s, nil
+}
+
+// DropCommand returns the command that ends the snapshot.
+func (s *Snapshot) DropCommand() []string { return []string{"DS", "SNAPSHOT", "DROP", s.id} }
+
+// ReadSnapshots reads snapshots to their ends, and returns the store's refusal or nil for each. The store
+// serves one slice of a snapshot at a time, so a round trip has a slice of each. between, unless nil, is
+// called after each round trip. use must iterate over a slice once; the rules of Stream apply to it.
+func (c *Conn) ReadSnapshots(all []*Snapshot, between func() error, use func(i int, slice dump.Members, last bool) error) (refusals []error, err error) {
+	refusals, positions := make([]error, len(all)), make([]int64, len(all))
+	for {
+		var p Pipeline
+		var asked []int
+		for i, s := range all {
+			if positions[i] < s.Len && refusals[i] == nil {
+				p.Add("DS", "SNAPSHOT", "READ", s.id, strconv.FormatInt(positions[i], 10), strconv.Itoa(sliceMembers))
+				asked = append(asked, i)
+			}
+		}
+		if err != nil || len(asked) == 0 {
+			return refusals, err
+		}
+		err = c.Stream(&p, func(command int, in *Reader) error {
+			i := asked[command]
+			header, err := in.ReadHeader()
+			if refusals[i] = header.Err(); err != nil || header.IsError() {
+				return err
+			}
+			s, n := all[i], header.N/all[i].wordsPerMember
+			if positions[i] += n; n <= 0 {
+				return fmt.Errorf("%s returned fewer than the %d members of %q", c.Name, s.Len, s.Key)
+			}
+			return use(i, func(visit func(*dump.Member) error) error { return in.readSlice(s, n, visit) }, positions[i] >= s.Len)
+		})
+		if err == nil && between != nil {
+			err = between()
+		}
+	}
+}
+
+// ReadSnapshot is ReadSnapshots for one snapshot.
+func (c *Conn) ReadSnapshot(s *Snapshot, between func() error, visit func(*dump.Member) error) error {
+	refusals, err := c.ReadSnapshots([]*Snapshot{s}, between, func(_ int, slice dump.Members, _ bool) error { return slice(visit) })
+	return cmp.Or(err, refusals[0])
+}
+
+func (in *Reader) readSlice(s *Snapshot, n int64, visit func(*dump.Member) error) (err error) {
+	for ; n > 0 && err == nil; n-- {
+		if err = in.readMember(s); err == nil {
+			err = visit(&in.member)
+		}
+	}
+	return err
+}
+
+func (in *Reader) readMember(s *Snapshot) (err error) {
+	m := &in.member
+	if *m = (dump.Member{Name: m.Name[:0], Value: m.Value[:0], Row: m.Row[:0]}); s.Type == kv.TypeStream {
+		return in.readRow(m)
+	}
+	if m.Name, err = in.readWord(m.Name); err == nil && s.Type == kv.TypeHash {
+		m.Value, err = in.readWord(m.Value)
+	}
+	if err != nil || s.Type != kv.TypeSortedSet && !s.FieldsExpire {
+		return err
+	}
+	if in.word, err = in.readWord(in.word); err == nil && s.FieldsExpire {
+		m.Expiry, err = strconv.ParseInt(string(in.word), 10, 64)
+		m.Expiry = max(0, m.Expiry)
+	} else if err == nil {
+		m.Score, err = dump.ParseScore(in.word)
+	}
+	return err
+}
+
+func (in *Reader) readRow(m *dump.Member) error {
+	header, err := in.ReadHeader()
+	for ; header.N > 0 && err == nil; header.N-- {
+		in.word, err = in.readWord(in.word)
+		m.Row = rdb.AppendWord(m.Row, in.word)
+	}
+	if err == nil && !m.Row.Complete() {
+		return fmt.Errorf("%w: a stream has the row %.40q", ErrProtocol, m.Row)
+	}
+	return err
+}
+
+// readWord reads a bulk string into buf, which it overwrites.
+func (in *Reader) readWord(buf []byte) ([]byte, error) {
+	header, err := in.ReadHeader()
+	if err != nil || header.Kind != '$' || header.N > MaxBulkBytes {
+		return buf, cmp.Or(err, fmt.Errorf("%w: expected a member, but found %c%d", ErrProtocol, header.Kind, header.N))
+	}
+	buf = slices.Grow(buf[:0], int(header.N)+2)[:header.N+2]
+	_, err = io.ReadFull(in, buf)
+	return buf[:header.N], err
+}

@@ -155,6 +155,12 @@ func (s *storeFacts) maxString() int64 {
 	return s.maxValue
 }
 
+// keyProbe makes the store name its --max-key, which no setting shows. The key exceeds kv.MaxKey, and also the
+// default --max-value, so that the router discards it without buffering it.
+var keyProbe = sync.OnceValue(func() *respclient.Pipeline {
+	return new(respclient.Pipeline).Add("EXISTS", strings.Repeat("k", max(kv.MaxKey, 4<<20)+1))
+})
+
 var keyLimit = regexp.MustCompile(`limit of (\d+) bytes`)
 
 // read queries the store's limits. A limit that the store does not report is assumed to be the highest
@@ -167,8 +173,11 @@ func (s *storeFacts) read(c *respclient.Conn) (err error) {
 	if s.clockOffset, _, err = c.MeasureClock(); err != nil {
 		return err
 	}
-	// No setting shows --max-key, but the error for a key that cannot exist does.
-	p := new(respclient.Pipeline).Add("CONFIG", "GET", "proto-max-bulk-len").Add("EXISTS", strings.Repeat("k", kv.MaxKey+1))
+	probed, err := c.Do(keyProbe())
+	if err != nil {
+		return err
+	}
+	p := new(respclient.Pipeline).Add("CONFIG", "GET", "proto-max-bulk-len")
 	p.Add("DIGEST", "k").Add("DS", "HELP").Add("LLEN", "k").Add("HPEXPIRETIME", "k", "FIELDS", "1", "f")
 	replies, err := c.Do(p.Add("EVAL", "return redis.call('DS', 'STAMP', KEYS[1])", "1", "k"))
 	if err != nil {
@@ -177,14 +186,14 @@ func (s *storeFacts) read(c *respclient.Conn) (err error) {
 	if limit := respclient.ToInt(replies[0].Field("proto-max-bulk-len").Text); limit > 0 {
 		s.maxValue = min(limit, s.maxValue)
 	}
-	if limit := keyLimit.FindStringSubmatch(replies[1].Text); limit != nil {
+	if limit := keyLimit.FindStringSubmatch(probed[0].Text); limit != nil {
 		s.maxKey = int(respclient.ToInt(limit[1]))
 	}
-	if replies[2].HasCode("ERR") || strings.HasPrefix(replies[3].Text, "ERR unknown command") {
+	if replies[1].HasCode("ERR") || strings.HasPrefix(replies[2].Text, "ERR unknown command") {
 		return fmt.Errorf("%s lacks DIGEST or DS, so it is not a DistributedStorage: are --from and --addr swapped?", c.Name)
 	}
-	s.stringsOnly = strings.HasPrefix(replies[4].Text, "ERR unknown command")
-	s.fieldExpiry, s.stamps = !replies[5].HasCode("ERR"), !replies[6].IsError()
+	s.stringsOnly = strings.HasPrefix(replies[3].Text, "ERR unknown command")
+	s.fieldExpiry, s.stamps = !replies[4].HasCode("ERR"), !replies[5].IsError()
 	s.databases, _, err = c.CountDatabases()
 	return err
 }

@@ -18,7 +18,7 @@ func replace(c *migrate.Config)     { c.Replace = true }
 func TestCheckNamesEveryObstacle(t *testing.T) {
 	t.Parallel()
 	source := startRedis(t, "--databases", "40")
-	store := startStore(t, embed.RouterConfig{MaxKey: 100, MaxValue: 1000, MaxMemory: 10_000})
+	store := startStore(t, embed.RouterConfig{Databases: 4, MaxKey: 100, MaxValue: 1000, MaxMemory: 10_000})
 	store.do(3, "SET mine 1")
 	source.fill(0, "k", 3000)
 	source.do(0, "SETRANGE large 1000 x")
@@ -78,7 +78,7 @@ func from(t *testing.T, url string) func(*migrate.Config) {
 
 func TestVerifyFindsEveryKindOfDifference(t *testing.T) {
 	t.Parallel()
-	source, store := startRedis(t, "--databases", "2"), startStore(t, embed.RouterConfig{})
+	source, store := startRedis(t, "--databases", "2"), startStore(t, embed.RouterConfig{Databases: 4})
 	for _, s := range []*server{source.server, store} {
 		s.fill(1, "k", 1500)
 	}

@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -111,7 +110,7 @@ func testLiveCluster(t *testing.T, by method) {
 	lap(fmt.Sprintf("follow, at most %s behind after a round", worst.Round(time.Millisecond)))
 	writes := stopWrites()
 	result := m.cutOver()
-	lap(fmt.Sprintf("cutover, after %d writes", writes))
+	lap(fmt.Sprintf("cutover, after %d batches of 20 writes", writes))
 	v, err := m.Verify(t.Context())
 	lap(fmt.Sprintf("verify, %d keys equal", v.Equal))
 	want := fmt.Sprint(client.DBSize(t.Context()).Val())
@@ -120,32 +119,23 @@ func testLiveCluster(t *testing.T, by method) {
 	}
 }
 
-// startWrites sets, appends, deletes and renews random keys until stop is called, which returns how many.
+// startWrites sets, appends, deletes and renews random keys until stop is called, which returns the number
+// of batches.
 func startWrites(t *testing.T, client *redis.ClusterClient) (stop func() int) {
-	ctx, cancel := context.WithCancel(t.Context())
-	writes := 0
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		rng := rand.New(rand.NewPCG(1, 0))
-		for tick := time.Tick(10 * time.Millisecond); ctx.Err() == nil; <-tick {
-			p := client.Pipeline()
-			for range 4 {
-				key := func() string { return fmt.Sprint("key:", rng.IntN(*clusterKeys)) }
-				p.Set(ctx, key(), writes, 0)
-				p.Set(ctx, fmt.Sprint("new:", rng.IntN(*clusterKeys)), writes, 0)
-				p.Append(ctx, key(), "x")
-				p.Del(ctx, key())
-				p.Expire(ctx, key(), 48*time.Hour)
-			}
-			writes += p.Len()
-			if _, err := p.Exec(context.WithoutCancel(ctx)); err != nil {
-				t.Error(err)
-			}
+	rng := rand.New(rand.NewPCG(1, 0))
+	key := func() string { return fmt.Sprint("key:", rng.IntN(*clusterKeys)) }
+	return repeat(t, 10*time.Millisecond, func(ctx context.Context, batch int) error {
+		p := client.Pipeline()
+		for range 4 {
+			p.Set(ctx, key(), batch, 0)
+			p.Set(ctx, fmt.Sprint("new:", rng.IntN(*clusterKeys)), batch, 0)
+			p.Append(ctx, key(), "x")
+			p.Del(ctx, key())
+			p.Expire(ctx, key(), 48*time.Hour)
 		}
+		_, err := p.Exec(ctx)
+		return err
 	})
-	stop = func() int { cancel(); wg.Wait(); return writes }
-	t.Cleanup(func() { stop() })
-	return stop
 }
 
 // TestClusterChanges: a slot moves, and then the node that the copy was given is lost and replaced.

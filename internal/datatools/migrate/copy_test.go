@@ -1,11 +1,11 @@
 package migrate_test
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -179,15 +179,8 @@ func TestBusyDistantSourceEndsAtTheTimeout(t *testing.T) {
 	m := newMigration(t, link.Addr(), store.addr, func(c *migrate.Config) { c.Timeout = 3 * time.Second })
 	m.RestoreQuietPeriod()
 	m.start()
-	var writer sync.WaitGroup
-	defer writer.Wait()
 	client := source.db(0)
-	writer.Go(func() {
-		for tick := time.Tick(2 * time.Millisecond); !m.ended(); <-tick {
-			client.Incr(t.Context(), "counter")
-		}
-	})
-	defer m.stop()
+	repeat(t, 2*time.Millisecond, func(ctx context.Context, _ int) error { return client.Incr(ctx, "counter").Err() })
 	await(t, "a write to arrive", func() bool { return store.do(0, "EXISTS counter") == "1" })
 	m.awaitSync().cutOver("clients still write to the source")
 }
@@ -223,12 +216,12 @@ func TestFromAnotherStore(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	source.do(3, "SET session 1 EX 1000")
+	source.do(1, "SET session 1 EX 1000")
 	m := newMigration(t, source.addr, testbed.FreePort().String()+","+store.addr).start().awaitSync()
 	source.do(0, "APPEND large x")
 	m.cutOver()
 	assertSame(t, source.contents(1), store.contents(1))
-	if ttl, _ := strconv.Atoi(store.do(3, "TTL session")); ttl < 800 || ttl > 1001 {
+	if ttl, _ := strconv.Atoi(store.do(1, "TTL session")); ttl < 800 || ttl > 1001 {
 		t.Errorf("a TTL of 1000 s has become %d s", ttl)
 	}
 }

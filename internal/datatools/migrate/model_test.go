@@ -49,7 +49,7 @@ type history struct {
 func runHistory(t *testing.T, seed int) {
 	h := &history{
 		rng: rand.New(rand.NewPCG(uint64(seed), 0)), source: startRedis(t, "--hz", "100"),
-		storeProcesses: embedtest.New(t, embed.RouterConfig{Killable: true, Databases: storeDatabases}),
+		storeProcesses: embedtest.New(t, embed.RouterConfig{Killable: true, Databases: modelDatabases}),
 		written:        map[string]string{}, hourLater: time.Now().Unix() + 3600,
 	}
 	h.store = newServer(t, h.storeProcesses.Router().ClientsAddr())

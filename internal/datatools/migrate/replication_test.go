@@ -125,30 +125,30 @@ func TestLostLinkResumes(t *testing.T) {
 	for _, diskless := range []string{"yes", "no"} {
 		t.Run("diskless "+diskless, func(t *testing.T) {
 			source, store := startPair(t, "--repl-diskless-sync", diskless, "--repl-backlog-size", "16kb")
-			source.fill(3, "k", 100)
+			source.fill(1, "k", 100)
 			link := startProxy(t, source.addr)
 			m := newMigration(t, link.Addr(), store.addr, replicating).start().awaitSync()
-			source.do(3, "INCR n")
-			if source.do(3, "WAIT 1 60000"); store.do(3, "GET n") != "1" {
+			source.do(1, "INCR n")
+			if source.do(1, "WAIT 1 60000"); store.do(1, "GET n") != "1" {
 				t.Error("the copy has acknowledged a write that the store lacks")
 			}
 			link.Cut()
-			source.do(3, "INCR n") // no SELECT precedes it
+			source.do(1, "INCR n") // no SELECT precedes it
 			m.awaitSync()
-			if syncs := source.syncs(); !strings.HasPrefix(syncs, "sync_full:1 ") || store.do(3, "GET n") != "2" {
+			if syncs := source.syncs(); !strings.HasPrefix(syncs, "sync_full:1 ") || store.do(1, "GET n") != "2" {
 				t.Error(syncs)
 			}
 			link.Both(faultproxy.Rules{Hold: true})
 			source.do(0, "CLIENT KILL TYPE replica")
-			source.do(3, "DEL k1")
-			source.fill(3, "more than the backlog holds", 3000)
+			source.do(1, "DEL k1")
+			source.fill(1, "more than the backlog holds", 3000)
 			link.Cut()
 			link.Heal()
 			m.awaitNote("the source sends a new snapshot: ")
 			if m.cutOver(); !strings.HasPrefix(source.syncs(), "sync_full:2 ") {
 				t.Error(source.syncs())
 			}
-			assertSame(t, source.contents(4), store.contents(4))
+			assertSame(t, source.contents(storeDatabases), store.contents(storeDatabases))
 		})
 	}
 }
@@ -180,13 +180,13 @@ func TestReplicaAsSource(t *testing.T) {
 	replica := startRedis(t, "--replicaof", "127.0.0.1", primary.port)
 	await(t, "the replica", func() bool { return strings.Contains(replica.do(0, "INFO replication"), "link_status:up") })
 	increment := func() {
-		want := primary.do(3, "INCR n")
-		await(t, "the replica", func() bool { return replica.do(3, "GET n") == want })
+		want := primary.do(1, "INCR n")
+		await(t, "the replica", func() bool { return replica.do(1, "GET n") == want })
 	}
 	increment()
 	m := newMigration(t, replica.addr, store.addr, replicating).start().awaitSync()
 	increment()
-	if r := m.cutOver(); !r.Replica || store.do(3, "GET n") != "2" || r.Keys != 1 {
+	if r := m.cutOver(); !r.Replica || store.do(1, "GET n") != "2" || r.Keys != 1 {
 		t.Errorf("%+v", r)
 	}
 }

@@ -2,6 +2,7 @@ package migrate_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -197,10 +198,10 @@ func (r *redisServer) kill() {
 
 // storeDatabases is small because a scan of the store takes many round trips for each database, even an
 // empty one.
-const storeDatabases = 4
+const storeDatabases = 2
 
 func startStore(t *testing.T, cfg embed.RouterConfig) *server {
-	cfg.Databases = storeDatabases
+	cfg.Databases = cmp.Or(cfg.Databases, storeDatabases)
 	return newServer(t, embedtest.New(t, cfg).Router().ClientsAddr())
 }
 

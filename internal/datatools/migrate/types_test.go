@@ -54,9 +54,7 @@ func TestEveryTypeIsCopiedAndCompared(t *testing.T) {
 func testEveryTypeIsCopiedAndCompared(t *testing.T, by method) {
 	source, store := startPair(t)
 	source.runLines(everyType)
-	for i := range 1100 {
-		source.do(0, "XADD long %d-0 n %[1]d", i+1)
-	}
+	source.runLines("EVAL for~~i=1,1100~~do~~redis.call('XADD','long',i..'-0','n',i)end 0")
 	source.runLines("XGROUP CREATE long g 0; XREADGROUP GROUP g ann COUNT 1050 STREAMS long >")
 	m := newMigration(t, source.addr, store.addr, by).start().awaitSync()
 	source.runLines(`XACK events g 3-1; XREADGROUP GROUP g eve STREAMS long >; PFADD hll d
@@ -117,7 +115,7 @@ XADD x * a 1; XADD x MAXLEN ~ 5 * a 2; XADD y 1-1 a 1; XADD y 1-* a 2; XADD y NO
 XGROUP CREATE y g 0; XGROUP CREATE y h $ ENTRIESREAD 6; XGROUP CREATE y i 0; XGROUP DESTROY y i; XGROUP CREATECONSUMER y g ann; XGROUP CREATE m g $ MKSTREAM
 XREADGROUP GROUP g ann COUNT 4 STREAMS y >; XREADGROUP GROUP g bob NOACK STREAMS y >; XACK y g 1-2; XCLAIM y g bob 0 2-0 IDLE 5; XDEL y 3-0
 XAUTOCLAIM y g eve 0 3-0; XGROUP DELCONSUMER y g ann; XGROUP SETID y h 2-0; XTRIM y MAXLEN 2; XSETID y 9-0; XADD t 1-0 a 1; XTRIM t MINID ~ 5
-EVAL redis.call('INCR','script')redis.call('SELECT',2)redis.call('RPUSH','script',redis.call('TIME')[2]) 0
+EVAL redis.call('INCR','script')redis.call('SELECT',1)redis.call('RPUSH','script',redis.call('TIME')[2]) 0
 EVAL redis.call('RESTORE','restored',100000000,redis.call('DUMP','z5')) 0
 FUNCTION LOAD #!lua~~name=lib\nredis.register_function('f',function()redis.call('INCR','function')end); FCALL f 0`
 

@@ -14,7 +14,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/embed"
-	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
 )
 
@@ -24,7 +23,7 @@ var queueJobs = flag.Int("jobs", 4000, "the number of jobs in TestBackupOfBusyQu
 // sorted set. A redis-server that starts on a backup must have every job once.
 func TestBackupOfBusyQueues(t *testing.T) {
 	t.Parallel()
-	c := embedtest.New(t, embed.RouterConfig{})
+	c := startStore(t, embed.RouterConfig{})
 	db := connect(t, c)
 	enqueueJobs(t, db, *queueJobs)
 	ctx, stop := context.WithCancel(t.Context())

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -26,7 +27,7 @@ import (
 // startRedis returns a client of a new redis-server, and the path of its socket.
 func startRedis(t *testing.T, settings ...string) (*redis.Client, string) {
 	socket := difftest.StartRedis(t, settings...)
-	db := redis.NewClient(&redis.Options{Network: "unix", Addr: socket})
+	db := redis.NewClient(&redis.Options{Network: "unix", Addr: socket, ReadTimeout: time.Minute})
 	t.Cleanup(func() { db.Close() })
 	return db, socket
 }
@@ -98,7 +99,7 @@ func TestCollectionsInEveryFormat(t *testing.T) {
 	old, socket := startRedis(t, "--enable-debug-command", "yes", "--hash-max-listpack-value", "20000", "--list-compress-depth", "1")
 	run(t, old, append(awkwardCollections(), "FUNCTION LOAD "+library, "SAVE")...)
 	want := readAllKeys(t, old)
-	c := embedtest.New(t, embed.RouterConfig{MaxValue: 20_000})
+	c := startStore(t, embed.RouterConfig{MaxValue: 20_000})
 	db := connect(t, c)
 	run(t, db, "RPUSH integers old", "SET large:list old EX 1000", "HSET large:hash stale 1", "HSET set stale 1")
 	_, err := transfer.Restore(t.Context(), addressOf(c), filepath.Join(filepath.Dir(socket), "dump.rdb"), true, quiet())
@@ -132,7 +133,7 @@ func TestCollectionsInEveryFormat(t *testing.T) {
 // A pending entry that was deleted from its stream, and the times of consumers, survive a backup.
 func TestExactStreams(t *testing.T) {
 	t.Parallel()
-	c := embedtest.New(t, embed.RouterConfig{MaxValue: 100})
+	c := startStore(t, embed.RouterConfig{MaxValue: 100})
 	const line = `{"db":0,"key":"s","type":"stream","value":[["entry","1-0","f","v"],["entry","3-0","f","v"],["stream","4-0","2-0",9],` +
 		`["group","g","3-0",-1],["consumer","g","c",77,77],["pending","g","2-0","c",55,3],["pending","g","3-0","c",66,1]]}` + "\n"
 	assertRoundTrip(t, c, line, line)
@@ -162,7 +163,7 @@ func assertRoundTrip(t *testing.T, c *embedtest.Cluster, lines, want string) (ba
 // (twice), too many commands for that, and several batches.
 func TestFieldExpiry(t *testing.T) {
 	t.Parallel()
-	c := embedtest.New(t, embed.RouterConfig{MaxValue: 12_000})
+	c := startStore(t, embed.RouterConfig{MaxValue: 12_000})
 	db := connect(t, c)
 	for _, n := range []int{2, 300, 2100, 2500} {
 		line := `{"db":0,"key":"h","expires":5000000000000,"type":"hash","value":[` + numbered(`["f%[1]d","v",400000000%04[1]d],`, n) + `["last",""]]}` + "\n"
@@ -181,7 +182,7 @@ func TestFieldExpiry(t *testing.T) {
 
 func TestLibrariesThatCannotBeMoved(t *testing.T) {
 	t.Parallel()
-	c := embedtest.New(t, embed.RouterConfig{})
+	c := startStore(t, embed.RouterConfig{})
 	db, o, notes := connect(t, c), quiet(), ""
 	o.Note = func(text string) { notes += text }
 	file := writeFile(t, fmt.Sprintf(`{"type":"function","value":"#!js name=x\n"} {"type":"function","value":%q} {"key":"k","value":""}`, library))
@@ -202,7 +203,7 @@ func TestLibrariesThatCannotBeMoved(t *testing.T) {
 // Old versions of Redis wrote empty collections. A hash may have only expired fields.
 func TestCollectionsWithoutMembers(t *testing.T) {
 	t.Parallel()
-	c := embedtest.New(t, embed.RouterConfig{})
+	c := startStore(t, embed.RouterConfig{})
 	const expired, future = "\x07", "\x81\x00\x00\x10\x00\x00\x00\x00\x00"
 	res, err := transfer.Restore(t.Context(), addressOf(c), writeFile(t, "REDIS0003"+
 		"\x0a\x01l\x0b\x0b\x00\x00\x00\x0a\x00\x00\x00\x00\x00\xff"+"\x02\x01s\x00"+"\x16\x01g\x01"+expired+"\x01f\x01v"+
@@ -217,7 +218,7 @@ func TestCollectionsWithoutMembers(t *testing.T) {
 // the temporary key, and doubles no element.
 func TestInterruptedRestoreOfAList(t *testing.T) {
 	t.Parallel()
-	c := embedtest.New(t, embed.RouterConfig{MaxValue: 5000})
+	c := startStore(t, embed.RouterConfig{MaxValue: 5000})
 	db := connect(t, c)
 	run(t, db, "RPUSH queue old")
 	link, err := faultproxy.New()
@@ -246,7 +247,7 @@ func TestInterruptedRestoreOfAList(t *testing.T) {
 // at the end.
 func TestBackupFollowsPinnedCollections(t *testing.T) {
 	t.Parallel()
-	c := embedtest.New(t, embed.RouterConfig{})
+	c := startStore(t, embed.RouterConfig{Databases: 3})
 	db := connect(t, c)
 	for _, key := range []string{"deleted", "string", "small", "renamed", "longer", "same"} {
 		run(t, db, "RPUSH "+key+numbered(" %d", 1500))

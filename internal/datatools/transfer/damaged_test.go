@@ -42,7 +42,7 @@ func corruptEverywhere(t *testing.T, c *embedtest.Cluster, text string) {
 // in the middle of a collection that is written to the spool as it arrives.
 func TestBackupLeavesOutCorruptKeys(t *testing.T) {
 	t.Parallel()
-	c := embedtest.New(t, embed.RouterConfig{})
+	c := startStore(t, embed.RouterConfig{})
 	db := connect(t, c)
 	const marker = "<corrupt>"
 	medium, large := numbered(" %0100d", 1000), numbered(" %d", 20_000)
@@ -89,7 +89,7 @@ func TestBackupLeavesOutCorruptKeys(t *testing.T) {
 // here, so the pages of the large lists are left to the collector.
 func TestCorruptKeysCanBeDeleted(t *testing.T) {
 	t.Parallel()
-	c := embedtest.New(t, embed.RouterConfig{})
+	c := startStore(t, embed.RouterConfig{})
 	db, ctx := connect(t, c), t.Context()
 	const marker = "<corrupt>"
 	keys := func(i int) []string {

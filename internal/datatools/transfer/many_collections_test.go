@@ -14,7 +14,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/embed"
-	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
 )
 
@@ -73,7 +72,7 @@ func runForEach(t *testing.T, db *redis.Client, n int, line string) {
 func TestManyChangingCollections(t *testing.T) {
 	t.Parallel()
 	const small, medium, maxRequests = 4200, 25, 400
-	c := embedtest.New(t, embed.RouterConfig{LargeBudget: 4 << 20})
+	c := startStore(t, embed.RouterConfig{LargeBudget: 4 << 20, Databases: 16})
 	db := connect(t, c)
 	runForEach(t, db, small, "RPUSH small:# a")
 	runForEach(t, db, medium, "RPUSH list:#"+numbered(" %d", 4100))
@@ -108,7 +107,7 @@ func TestManyChangingCollections(t *testing.T) {
 // connections still get theirs, and dropped ones make room.
 func TestSnapshotsAreLimitedByMemory(t *testing.T) {
 	t.Parallel()
-	c := embedtest.New(t, embed.RouterConfig{LargeBudget: 16 << 20})
+	c := startStore(t, embed.RouterConfig{LargeBudget: 16 << 20})
 	db, ctx := connect(t, c), t.Context()
 	run(t, db, "RPUSH list a")
 	first := db.Conn()

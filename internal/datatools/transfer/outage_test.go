@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/embed"
-	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/test/fakerouter"
@@ -20,7 +19,8 @@ import (
 // TestFailover cuts all connections in the middle of a restore and of a backup. Each one finds the store
 // again behind a router without a leader and one whose port is closed.
 func TestFailover(t *testing.T) {
-	c := embedtest.New(t, embed.RouterConfig{})
+	t.Parallel()
+	c := startStore(t, embed.RouterConfig{})
 	db := connect(t, c)
 	leaderless := fakerouter.Start(t, "127.0.0.1:0")
 	leaderless.SetReplyToAll(fakerouter.Error("LOADING no router leads"))
@@ -66,7 +66,8 @@ func TestWaitsForALeader(t *testing.T) {
 
 // TestIdleTimeout stalls a backup until the store has closed a connection that was opened after its own.
 func TestIdleTimeout(t *testing.T) {
-	c := embedtest.New(t, embed.RouterConfig{})
+	t.Parallel()
+	c := startStore(t, embed.RouterConfig{})
 	db := connect(t, c)
 	fill(t, db, 10, "v")
 	must(t, db.ConfigSet(t.Context(), "timeout", "1").Err())
@@ -84,6 +85,7 @@ func TestIdleTimeout(t *testing.T) {
 
 // TestRestoreTimesOut has the store take a write and never answer it.
 func TestRestoreTimesOut(t *testing.T) {
+	t.Parallel()
 	r := fakerouter.Start(t, "127.0.0.1:0")
 	for _, line := range []string{"TIME", "EXISTS k", "CONFIG GET proto-max-bulk-len maxmemory maxmemory-policy"} {
 		r.SetReply(line, []any{})
@@ -97,7 +99,8 @@ func TestRestoreTimesOut(t *testing.T) {
 }
 
 func TestBackupWithLimitedPermissions(t *testing.T) {
-	c := embedtest.New(t, embed.RouterConfig{})
+	t.Parallel()
+	c := startStore(t, embed.RouterConfig{})
 	db := connect(t, c)
 	fill(t, db, 10, "v")
 	a := transfer.Address{Host: addressOf(c).Host, User: "backup", Password: "pw"}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/embed"
-	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -27,8 +26,8 @@ func TestLongestKeyAndString(t *testing.T) {
 		}
 	}
 	cfg := embed.RouterConfig{Deadline: time.Minute, AwayAfter: time.Minute}
-	ctx, from, key := t.Context(), embedtest.New(t, cfg), strings.Repeat("k", kv.MaxKey)
-	db := connect(t, from).WithTimeout(time.Minute).Conn()
+	ctx, from, key := t.Context(), startStore(t, cfg), strings.Repeat("k", kv.MaxKey)
+	db := connect(t, from).Conn()
 	defer db.Close()
 	must(db.Do(ctx, "DS", "ANYSIZE").Err())
 	from.StopServer(0, 1, 2)
@@ -50,13 +49,13 @@ func TestLongestKeyAndString(t *testing.T) {
 	var exported bytes.Buffer
 	must(transfer.Export(ctx, path, dump.NewJSON(&exported), quiet()))
 	must(os.WriteFile(exportPath, exported.Bytes(), 0o600))
-	to := embedtest.New(t, cfg)
+	to := startStore(t, cfg)
 	_, err = transfer.Restore(ctx, addressOf(to), exportPath, false, quiet())
 	must(err)
 	if was, is := readBackup(t, path), backup(t, addressOf(to)); len(was) != 2 || !maps.Equal(was, is) {
 		t.Errorf("the backup has %d keys, and the second store has %d or other ones", len(was), len(is))
 	}
-	if n, err := connect(t, to).WithTimeout(time.Minute).Del(ctx, key, "large").Result(); n != 2 {
+	if n, err := connect(t, to).Del(ctx, key, "large").Result(); n != 2 {
 		t.Errorf("%d keys were deleted: %v", n, err)
 	}
 }

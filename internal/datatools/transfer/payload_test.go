@@ -10,7 +10,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/embed"
-	"github.com/distributedstorage/ds/embed/embedtest"
 )
 
 // The tests of DUMP and RESTORE are here because they share their data with those of the files.
@@ -21,7 +20,7 @@ func TestPayloadsInBothDirections(t *testing.T) {
 	t.Parallel()
 	theirs, _ := startRedis(t, "--enable-debug-command", "yes", "--sanitize-dump-payload", "yes", "--list-compress-depth", "1")
 	run(t, theirs, append(awkwardCollections(), "SET number -129", "SET empty ", "SET packed "+strings.Repeat("ab", 100_000)+" PXAT 4000000000789")...)
-	ours, want := connect(t, embedtest.New(t, embed.RouterConfig{})), readAllKeys(t, theirs)
+	ours, want := connect(t, startStore(t, embed.RouterConfig{})), readAllKeys(t, theirs)
 	ctx := t.Context()
 	for _, way := range [][2]*redis.Client{{theirs, ours}, {ours, theirs}} {
 		from, to := way[0], way[1]
@@ -63,7 +62,7 @@ func seal(version uint16, body string) string {
 func TestRestoreRepliesAsRedis(t *testing.T) {
 	t.Parallel()
 	theirs, _ := startRedis(t, "--sanitize-dump-payload", "yes")
-	ours, good := connect(t, embedtest.New(t, embed.RouterConfig{})), seal(9, "\x01\x01\x01a")
+	ours, good := connect(t, startStore(t, embed.RouterConfig{})), seal(9, "\x01\x01\x01a")
 	commands := [][]any{{"x", good}, {-1, good, "REPLACE"}, {5, good, "REPLACE", "ABSTTL"}, {4000000000000, good, "absttl", "replace"}}
 	for _, options := range []string{"", "REPLACE REPLACE", "x", "IDLETIME", "IDLETIME 5", "IDLETIME -1", "IDLETIME x", "FREQ 255", "FREQ 256", "FREQ 1 IDLETIME 1", "IDLETIME 1 FREQ 1", "FREQ 1 FREQ 2"} {
 		words := []any{0, good}
@@ -95,7 +94,7 @@ func TestRestoreRepliesAsRedis(t *testing.T) {
 
 func TestRestoreSetsAccessStatistics(t *testing.T) {
 	t.Parallel()
-	db, ctx := connect(t, embedtest.New(t, embed.RouterConfig{})), t.Context()
+	db, ctx := connect(t, startStore(t, embed.RouterConfig{})), t.Context()
 	for _, payload := range []string{seal(9, "\x00\x01v"), seal(9, "\x00\x80\x00\x10\x00\x00"+strings.Repeat("v", 1<<20))} {
 		run(t, db, "CONFIG SET maxmemory-policy allkeys-lru")
 		must(t, db.Do(ctx, "RESTORE", "k", 0, payload, "REPLACE", "IDLETIME", 5000).Err())
@@ -111,7 +110,7 @@ func TestRestoreSetsAccessStatistics(t *testing.T) {
 func TestPayloadLimits(t *testing.T) {
 	t.Parallel()
 	theirs, _ := startRedis(t)
-	ours, ctx := connect(t, embedtest.New(t, embed.RouterConfig{MaxValue: 10_000})), t.Context()
+	ours, ctx := connect(t, startStore(t, embed.RouterConfig{MaxValue: 10_000})), t.Context()
 	run(t, ours, "RPUSH list"+numbered(" %010d", 900), "RPUSH list"+numbered(" %010d", 900), "SET string "+strings.Repeat("v", 10_000))
 	run(t, theirs, "SET compressed "+strings.Repeat("v", 10_001), "SADD integers"+numbered(" -10000000000000%04d", 512), "SADD integers a")
 	run(t, theirs, "SADD integers"+numbered(" -2000000%03d", 500))

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/embed"
-	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
 )
 
@@ -39,7 +38,8 @@ func kilobytes(prefix string, n int) string {
 }
 
 func TestRestoreReportsExpiredKeys(t *testing.T) {
-	c := embedtest.New(t, embed.RouterConfig{})
+	t.Parallel()
+	c := startStore(t, embed.RouterConfig{})
 	line := func(key string, expires int64) string {
 		return fmt.Sprintf(`{"key":%q,"value":"v","expires":%d}`, key, expires)
 	}
@@ -55,7 +55,8 @@ func TestRestoreReportsExpiredKeys(t *testing.T) {
 }
 
 func TestRestoreRespectsMaxmemory(t *testing.T) {
-	c := embedtest.New(t, embed.RouterConfig{})
+	t.Parallel()
+	c := startStore(t, embed.RouterConfig{})
 	db := connect(t, c)
 	must(t, db.ConfigSet(t.Context(), "maxmemory", "100000").Err())
 	restore := func(policy, text string) (transfer.Restored, error) {
@@ -90,7 +91,8 @@ func TestRestoreRespectsMaxmemory(t *testing.T) {
 
 // TestPipesAndLinks sends a backup through a named pipe into a restore, and through a link into its target.
 func TestPipesAndLinks(t *testing.T) {
-	c := embedtest.New(t, embed.RouterConfig{})
+	t.Parallel()
+	c := startStore(t, embed.RouterConfig{})
 	fill(t, connect(t, c), 10, "v")
 	dir := t.TempDir()
 	pipe, link, target := filepath.Join(dir, "pipe"), filepath.Join(dir, "link"), filepath.Join(dir, "target")

@@ -1,6 +1,7 @@
 package transfer_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"runtime"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 	"go.uber.org/goleak"
@@ -17,7 +19,6 @@ import (
 	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
-	"github.com/distributedstorage/ds/internal/test/difftest"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -27,12 +28,19 @@ func quiet() transfer.Options {
 	return transfer.Options{Fast: true, Progress: func(int64, int64) {}, Note: func(string) {}}
 }
 
+// startStore starts a store that by default has two databases. A scan takes many round trips for each
+// database, even an empty one.
+func startStore(t *testing.T, cfg embed.RouterConfig) *embedtest.Cluster {
+	cfg.Databases = cmp.Or(cfg.Databases, 2)
+	return embedtest.New(t, cfg)
+}
+
 func addressOf(c *embedtest.Cluster) transfer.Address {
 	return transfer.Address{Host: c.Router().ClientsAddr()}
 }
 
 func connect(t *testing.T, c *embedtest.Cluster) *redis.Client {
-	db := redis.NewClient(&redis.Options{Addr: c.Router().ClientsAddr(), MaxRetries: -1})
+	db := redis.NewClient(&redis.Options{Addr: c.Router().ClientsAddr(), MaxRetries: -1, ReadTimeout: time.Minute})
 	t.Cleanup(func() { db.Close() })
 	return db
 }
@@ -96,8 +104,7 @@ func TestPointInTime(t *testing.T) {
 	stop()
 	clients.Wait()
 
-	theirs := redis.NewClient(&redis.Options{Network: "unix", Addr: difftest.StartRedis(t, "--dir", filepath.Dir(path), "--dbfilename", "b.rdb")})
-	defer theirs.Close()
+	theirs, _ := startRedis(t, "--dir", filepath.Dir(path), "--dbfilename", "b.rdb")
 	file := readBackup(t, path)
 	for name, value := range readAllKeys(t, theirs) {
 		if value != file[name]+" -1ns" {

@@ -2,15 +2,14 @@ package transfer_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"net"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -19,7 +18,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/embed"
-	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -40,7 +38,8 @@ func backup(t *testing.T, a transfer.Address) map[string]string {
 // TestToAnotherStore restores several databases, unusual keys and a value larger than any buffer to a store
 // with a different number of servers.
 func TestToAnotherStore(t *testing.T) {
-	from := embedtest.New(t, embed.RouterConfig{})
+	t.Parallel()
+	from := startStore(t, embed.RouterConfig{Databases: 13})
 	db := connect(t, from).Conn()
 	defer db.Close()
 	ctx := t.Context()
@@ -50,15 +49,13 @@ func TestToAnotherStore(t *testing.T) {
 			value = strings.Repeat("0123456789", 400_000)
 		}
 		db.Select(ctx, n*3)
-		if err := db.Set(ctx, key, value, time.Duration(n)*time.Hour).Err(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, db.Set(ctx, key, value, time.Duration(n)*time.Hour).Err())
 	}
 	path := filepath.Join(t.TempDir(), "b.rdb.gz")
 	if res, err := transfer.Backup(ctx, addressOf(from), path, quiet()); err != nil || res.Keys != 5 {
 		t.Fatal(res, err)
 	}
-	to := embedtest.New(t, embed.RouterConfig{NumberOfServers: 5})
+	to := startStore(t, embed.RouterConfig{NumberOfServers: 5, Databases: 13})
 	if n, err := transfer.Restore(ctx, addressOf(to), path, false, quiet()); err != nil || n.Keys != 5 {
 		t.Fatal(n, err)
 	}
@@ -69,20 +66,11 @@ func TestToAnotherStore(t *testing.T) {
 
 // Nothing is restored from a file that is corrupt or exceeds a limit.
 func TestRefusals(t *testing.T) {
-	c := embedtest.New(t, embed.RouterConfig{Databases: 4, MaxValue: 1000})
-	dir := t.TempDir()
-	file := func(text string) string {
-		path := filepath.Join(dir, "f")
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return path
-	}
+	t.Parallel()
+	c := startStore(t, embed.RouterConfig{Databases: 4, MaxValue: 1000})
 	var whole bytes.Buffer
 	w := dump.NewRDB(&whole, rdb.Redis50, "")
-	if err := w.Write(&dump.Record{Key: []byte("k"), Size: 1, Value: strings.NewReader("v")}); err != nil {
-		t.Fatal(err)
-	}
+	must(t, w.Write(&dump.Record{Key: []byte("k"), Size: 1, Value: strings.NewReader("v")}))
 	_ = w.Close()
 	torn := whole.String()[:whole.Len()-9]
 	for _, r := range []struct{ text, want string }{
@@ -97,14 +85,14 @@ func TestRefusals(t *testing.T) {
 		{`{"key":"` + strings.Repeat("k", kv.MaxKey+1) + `","value":"b"}`, `the file has the key "kkk`},
 		{`{"key":"long","value":"` + strings.Repeat("v", kv.MaxRestoredString+1) + `"}`, `the value of "long" has 33554433 bytes, and the store's limit is 1000 (--max-value)`},
 	} {
-		if _, err := transfer.Restore(t.Context(), addressOf(c), file(r.text), false, quiet()); err == nil || !strings.Contains(err.Error(), r.want) || !strings.Contains(err.Error(), "Nothing was restored") {
+		if _, err := transfer.Restore(t.Context(), addressOf(c), writeFile(t, r.text), false, quiet()); err == nil || !strings.Contains(err.Error(), r.want) || !strings.Contains(err.Error(), "Nothing was restored") {
 			t.Errorf("%.50q: %v, want %s", r.text, err, r.want)
 		}
 	}
 	if n := len(backup(t, addressOf(c))); n != 0 {
 		t.Errorf("%d keys were restored", n)
 	}
-	one := file(`{"key":"a","value":"b"}`)
+	one := writeFile(t, `{"key":"a","value":"b"}`)
 	if _, err := transfer.Restore(t.Context(), addressOf(c), one, false, quiet()); err != nil {
 		t.Error(err)
 	}
@@ -118,7 +106,8 @@ func TestRefusals(t *testing.T) {
 
 // A backup restarts when a database is flushed, and contains nothing from before the flush.
 func TestFlushDuringBackup(t *testing.T) {
-	c := embedtest.New(t, embed.RouterConfig{})
+	t.Parallel()
+	c := startStore(t, embed.RouterConfig{})
 	db := connect(t, c)
 	fill(t, db, 2000, "old")
 	o, restarts := quiet(), 0
@@ -149,20 +138,17 @@ func fill(t *testing.T, db *redis.Client, keys int, value string) {
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 }
 
 // Clients write large values to a full store, causing evictions. A backup still completes, with no torn
 // values.
 func TestUnderPressure(t *testing.T) {
-	c := embedtest.New(t, embed.RouterConfig{})
+	t.Parallel()
+	c := startStore(t, embed.RouterConfig{})
 	db := connect(t, c)
 	for name, value := range map[string]string{"maxmemory": "5mb", "maxmemory-policy": "allkeys-lru"} {
-		if err := db.ConfigSet(t.Context(), name, value).Err(); err != nil {
-			t.Fatal(err)
-		}
+		must(t, db.ConfigSet(t.Context(), name, value).Err())
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	var clients sync.WaitGroup
@@ -189,7 +175,8 @@ func TestUnderPressure(t *testing.T) {
 
 // A backup fails if keys stay unreadable, and keeps the old file.
 func TestWithoutServers(t *testing.T) {
-	c := embedtest.New(t, embed.RouterConfig{})
+	t.Parallel()
+	c := startStore(t, embed.RouterConfig{})
 	fill(t, connect(t, c), 10, "v")
 	path := filepath.Join(t.TempDir(), "b.rdb")
 	if _, err := transfer.Backup(t.Context(), addressOf(c), path, quiet()); err != nil {
@@ -212,6 +199,7 @@ func TestWithoutServers(t *testing.T) {
 
 // A backup of a Redis fails with an error that names the right tool.
 func TestBackupOfRedis(t *testing.T) {
+	t.Parallel()
 	from := transfer.Address{Host: difftest.StartRedis(t)}
 	if _, err := transfer.Backup(t.Context(), from, filepath.Join(t.TempDir(), "b.rdb"), quiet()); err == nil || !strings.Contains(err.Error(), "redis-cli --rdb") {
 		t.Errorf("a backup of a Redis: %v", err)
@@ -221,22 +209,19 @@ func TestBackupOfRedis(t *testing.T) {
 // TestAppendOnlyFiles imports the append-only files of Redis 7 by the procedure that the error message
 // describes.
 func TestAppendOnlyFiles(t *testing.T) {
+	t.Parallel()
 	cli := difftest.Need(t, "redis-cli", "redis-tools")
-	socket := difftest.StartRedis(t, "--appendonly", "yes", "--aof-timestamp-enabled", "yes")
-	old := redis.NewClient(&redis.Options{Network: "unix", Addr: socket})
-	defer old.Close()
+	old, socket := startRedis(t, "--appendonly", "yes", "--aof-timestamp-enabled", "yes")
 	fill(t, old, 1000, "old")
-	if err := old.BgRewriteAOF(t.Context()).Err(); err != nil {
-		t.Fatal(err)
-	}
-	for strings.Contains(old.Info(t.Context(), "persistence").Val(), "aof_rewrite_in_progress:1") {
-		runtime.Gosched()
+	must(t, old.BgRewriteAOF(t.Context()).Err())
+	for tick := time.Tick(5 * time.Millisecond); strings.Contains(old.Info(t.Context(), "persistence").Val(), "aof_rewrite_in_progress:1"); {
+		<-tick
 	}
 	mutateRandomly(old.Conn(), 1)
 	was := readAllKeys(t, old)
 	_ = old.ShutdownSave(t.Context())
 
-	c := embedtest.New(t, embed.RouterConfig{})
+	c := startStore(t, embed.RouterConfig{Databases: 3})
 	folder := filepath.Join(filepath.Dir(socket), "appendonlydir")
 	for _, name := range []string{"", "*.manifest", "*.incr.aof"} {
 		file, _ := filepath.Glob(filepath.Join(folder, name))
@@ -258,27 +243,38 @@ func TestAppendOnlyFiles(t *testing.T) {
 	}
 }
 
-// readAllKeys returns all keys of the first 16 databases, with their values and expiry times.
+// readAllKeys returns all keys of all databases, with their values and expiry times.
 func readAllKeys(t *testing.T, db *redis.Client) map[string]string {
 	t.Helper()
-	all := map[string]string{}
+	ctx, all := t.Context(), map[string]string{}
 	conn := db.Conn()
 	defer conn.Close()
 	defer conn.Select(t.Context(), 0) // the connection returns to the pool
-	for n := range 16 {
-		if err := conn.Select(t.Context(), n).Err(); err != nil {
-			t.Fatal(err)
+	for n := 0; ; n++ {
+		err := conn.Select(ctx, n).Err()
+		if redis.HasErrorPrefix(err, "DB index") {
+			break
 		}
-		for keys := conn.Scan(t.Context(), 0, "", 1000).Iterator(); keys.Next(t.Context()); {
-			key := keys.Val()
-			value, err := testbed.ReadValue(t.Context(), conn, key)
-			if err == nil && strings.HasPrefix(value, "stream") {
-				value, err = readStream(t.Context(), conn, key)
+		keys, keysErr := conn.Keys(ctx, "*").Result()
+		must(t, cmp.Or(err, keysErr))
+		p := conn.Pipeline() // for the types of which a test has thousands
+		for _, key := range keys {
+			p.Get(ctx, key)
+			p.LRange(ctx, key, 0, -1)
+			p.PExpireTime(ctx, key)
+		}
+		replies, _ := p.Exec(ctx)
+		for i, key := range keys {
+			value, err := replies[3*i].(*redis.StringCmd).Result()
+			if list := replies[3*i+1].(*redis.StringSliceCmd).Val(); len(list) > 0 {
+				value, err = fmt.Sprint("list ", list), nil
+			} else if err != nil {
+				if value, err = testbed.ReadValue(ctx, conn, key); strings.HasPrefix(value, "stream") {
+					value, err = readStream(ctx, conn, key)
+				}
 			}
-			if err != nil {
-				t.Fatal(err)
-			}
-			all[fmt.Sprint(n, " ", key)] = fmt.Sprint(value, " ", conn.PExpireTime(t.Context(), key).Val())
+			must(t, err)
+			all[fmt.Sprint(n, " ", key)] = fmt.Sprint(value, " ", replies[3*i+2].(*redis.DurationCmd).Val())
 		}
 	}
 	for _, library := range conn.FunctionList(t.Context(), redis.FunctionListQuery{WithCode: true}).Val() {
@@ -332,9 +328,8 @@ func mutateRandomly(db *redis.Conn, seed int) {
 
 // TestOtherTypes reads a Redis dump with every type to its end.
 func TestOtherTypes(t *testing.T) {
-	socket := difftest.StartRedis(t)
-	db := redis.NewClient(&redis.Options{Network: "unix", Addr: socket})
-	defer db.Close()
+	t.Parallel()
+	db, socket := startRedis(t)
 	for _, line := range []string{
 		"SET k v", "RPUSH l 1 a", "SADD s 1 2", "SADD s2 a b", "ZADD z 1.5 a", "HSET h a b", "XADD x 1-1 a b", "XGROUP CREATE x g 0 ENTRIESREAD 1",
 		"XREADGROUP GROUP g c STREAMS x >", "CONFIG SET list-max-listpack-size 1", "CONFIG SET hash-max-listpack-entries 1", "CONFIG SET zset-max-listpack-entries 0",
@@ -348,7 +343,7 @@ func TestOtherTypes(t *testing.T) {
 			t.Fatalf("%.40s: %v", line, err)
 		}
 	}
-	c := embedtest.New(t, embed.RouterConfig{})
+	c := startStore(t, embed.RouterConfig{})
 	o := quiet()
 	o.StringsOnly = true
 	var parts string

@@ -12,6 +12,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/datatools/migrate"
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // copyUntilFollowing runs dsctl copy, and interrupts it once it tells the operator to switch.
@@ -32,6 +33,7 @@ func copyUntilFollowing(t *testing.T, args ...string) (output string, status int
 }
 
 func TestCopyCommand(t *testing.T) {
+	closed := testbed.FreePort().String()
 	socket := difftest.StartRedis(t, "--requirepass", "hunter/2", "--repl-diskless-sync-delay", "0")
 	old := redis.NewClient(&redis.Options{Network: "unix", Addr: socket, Password: "hunter/2"})
 	defer old.Close()
@@ -51,7 +53,7 @@ func TestCopyCommand(t *testing.T) {
 			want   string
 		}{
 			{"copy --from localhost:1", exitFailed, "--from: it must have the form"},
-			{"copy --from redis://:hunter@127.0.0.1:1", exitFailed, "the source at 127.0.0.1:1 is unreachable"},
+			{"copy --from redis://:hunter@" + closed, exitFailed, "the source at " + closed + " is unreachable"},
 			{"copy --from unix://:hunter@" + socket, exitFailed, "refuses the login (WRONGPASS)"},
 			{"copy --from unix://" + socket, exitFailed, "(NOAUTH): give the password as redis://:password@host"},
 			{from + " --from-insecure", exitFailed, "rediss://"},

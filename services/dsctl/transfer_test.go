@@ -8,9 +8,12 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 func TestBackupAndRestore(t *testing.T) {
+	closed := testbed.FreePort().String()
 	dir := t.TempDir()
 	in := func(name string) string { return filepath.Join(dir, name) }
 	lines := `{"db":0,"key":"a","value":"1"}` + "\n" + `{"db":2,"key":"b","value":"<2>"}` + "\n"
@@ -58,8 +61,8 @@ func TestBackupAndRestore(t *testing.T) {
 	if want := in("2026-01-02.rdb") + in("2026-01-02.txt") + in("2026-01.rdb"); strings.ReplaceAll(strings.Join(left, ""), in(today+".rdb"), "") != want {
 		t.Errorf("files left: %q", left)
 	}
-	_, notes, status := dsctl("127.0.0.1:1", "--timeout", "300ms", "backup", in("x"))
-	if status != exitFailed || !strings.Contains(notes, "no router responds at 127.0.0.1:1") {
+	_, notes, status := dsctl(closed, "--timeout", "300ms", "backup", in("x"))
+	if status != exitFailed || !strings.Contains(notes, "no router responds at "+closed) {
 		t.Errorf("status %d: %s", status, notes)
 	}
 }

@@ -155,7 +155,7 @@ func (s *storeFacts) maxString() int64 {
 	return s.maxValue
 }
 
-// keyProbe makes the store name its --max-key, which no setting shows. The key exceeds kv.MaxKey, and also the
+// keyProbe makes the store name its --max-key, which no setting shows. The key exceeds kv.MaxKey, and the
 // default --max-value, so that the router discards it without buffering it.
 var keyProbe = sync.OnceValue(func() *respclient.Pipeline {
 	return new(respclient.Pipeline).Add("EXISTS", strings.Repeat("k", max(kv.MaxKey, 4<<20)+1))

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -338,4 +339,9 @@ func (n *node) scan(visit func(db int, keys []string) error) error {
 		}
 	}
 	return nil
+}
+
+// addScan appends a SCAN. The empty cursor starts one.
+func addScan(p *respclient.Pipeline, cursor string) {
+	p.Add("SCAN", cmp.Or(cursor, "0"), "COUNT", strconv.Itoa(batchKeys))
 }

@@ -155,17 +155,24 @@ func (n *node) read(db int, keys []string, store *storeFacts, visit func([]recor
 	})
 }
 
+// A batch is limited in keys and in bytes. A single larger value forms a batch of its own.
+const (
+	batchKeys  = 1000
+	batchBytes = 4 << 20
+)
+
 // forEachBatch splits records into batches whose values fit into memory.
 func forEachBatch(records []record, visit func([]record) error) error {
 	const memberOverhead = 200 // bytes in a reply
 	for len(records) > 0 {
-		length := batchLength(len(records), func(i int) int64 {
-			r := &records[i]
-			if r.large {
-				return batchBytes + 1
+		length := 0
+		for bytes := int64(0); length < len(records); length++ {
+			r := &records[length]
+			bytes += int64(len(r.key)) + r.size + r.count*memberOverhead
+			if length > 0 && (bytes > batchBytes || r.large || records[0].large) {
+				break
 			}
-			return int64(len(r.key)) + r.size + r.count*memberOverhead
-		})
+		}
 		if err := visit(records[:length]); err != nil {
 			return err
 		}

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// maxChangeBytes bounds the memory for the names of changed keys on one connection. Further names are dropped.
+// maxChangeBytes bounds the memory of a ChangeSet. Further names are dropped.
 const (
 	maxChangeBytes = 256 << 20
 	nameOverhead   = 48 // bytes that the set needs for each name

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/test/fakerouter"
 )
 
 func TestMalformedRepliesAreErrors(t *testing.T) {
@@ -55,4 +57,18 @@ func TestOnlySilenceTimesOut(t *testing.T) {
 			t.Error(got, err, silence)
 		}
 	})
+}
+
+// A restore must not succeed if one command of a transaction has failed, whatever follows it.
+func TestWaitReportsARefusalWithinAReply(t *testing.T) {
+	r := fakerouter.Start(t, "127.0.0.1:0")
+	r.SetReply("EXEC", []any{"OK", fakerouter.Error("OOM")})
+	c, err := Dial(t.Context(), Endpoint{Addr: r.Addr()}, Options{ConnectTimeout: time.Minute, ReplyTimeout: func() time.Duration { return time.Minute }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if err := cmp.Or(c.Send(new(Pipeline).Add("EXEC").Add("PING")), c.Wait()); err != Refusal("OOM") {
+		t.Error(err)
+	}
 }

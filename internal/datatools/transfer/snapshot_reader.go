@@ -65,7 +65,7 @@ func newSnapshotReader(ctx context.Context, a Address, o Options, s *spool) (*sn
 	return r, nil
 }
 
-// prepare checks that the peer is a DistributedStorage, counts its databases, and subscribes to all changes.
+// prepare checks that the peer is a DistributedStorage, counts its databases, and tracks all changes.
 func (r *snapshotReader) prepare() error {
 	if _, err := r.client.Call("DS", "HELP"); hasErrorPrefix(err, "ERR unknown command") {
 		// Redis' SCAN may return a key twice, and Redis refuses to load a dump with duplicate keys.

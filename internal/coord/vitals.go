@@ -99,3 +99,6 @@ func (c *Core) AckedCopies(db kv.DB, key []byte) reqtable.Copies {
 	}
 	return 0
 }
+
+// StoredDB returns the stored number of a client's database. During a SWAPDB, the layout is ahead of it.
+func (c *Core) StoredDB(db kv.DB) kv.DB { return c.base.Databases.Stored(db) }

@@ -55,6 +55,9 @@ func (r *Router) Scrub() status.Scrub { return r.core.Scrub() }
 // Layout returns the core's placement of replicas.
 func (r *Router) Layout() *placement.Layout { return r.core.Layout() }
 
+// StoredDB returns the database in which the core stores a client's keys.
+func (r *Router) StoredDB(db kv.DB) kv.DB { return r.core.StoredDB(db) }
+
 func (r *Router) stored() rows.Stored {
 	return func(key []byte) ([]byte, bool) { return r.volume.Row(string(key)) }
 }

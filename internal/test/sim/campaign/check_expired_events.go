@@ -37,8 +37,9 @@ type expiredChecker struct {
 	healed      bool  // the store has converged after the faults, so no earlier delete is still on its way
 }
 
-// keyVersion identifies a record.
+// keyVersion identifies a record. All writes of a transaction have one version.
 type keyVersion struct {
+	db      kv.DB
 	key     string
 	version kv.Version
 }
@@ -57,7 +58,7 @@ func (xc *expiredChecker) onWrite(w *replica.Write) {
 	if !xc.isActive() || w.DB.Hidden() {
 		return
 	}
-	key, id := serverKey{anyServer, w.DB, string(w.Key)}, keyVersion{string(w.Key), w.Head.Version}
+	key, id := serverKey{anyServer, w.DB, string(w.Key)}, keyVersion{w.DB, string(w.Key), w.Head.Version}
 	newest, known := xc.newest[key]
 	if w.Head.Expiry != 0 {
 		if xc.records[id] = w.Head; !known {
@@ -92,7 +93,7 @@ func (xc *expiredChecker) onStep(e *step.Effects) {
 		if !c.Expired {
 			continue
 		}
-		id := keyVersion{string(e.Bytes[c.Key.From:c.Key.To]), c.Version}
+		id := keyVersion{xc.storedDB(e.Changes[i:]), string(e.Bytes[c.Key.From:c.Key.To]), c.Version}
 		now, core := xc.internals().Vitals().Expiry, xc.w.Router.Incarnation()
 		if h, ok := xc.records[id]; ok {
 			xc.checkExpired(id, h, now)
@@ -106,10 +107,21 @@ func (xc *expiredChecker) onStep(e *step.Effects) {
 	}
 }
 
+// storedDB returns the stored database of the first of a step's remaining changes, which may include a SWAPDB.
+func (xc *expiredChecker) storedDB(changes []step.Change) kv.DB {
+	db := changes[0].DB
+	for i := range changes {
+		if c := &changes[i]; c.Swapped && (db == c.DB || db == c.OtherDB) {
+			db = c.DB + c.OtherDB - db
+		}
+	}
+	return xc.w.Router.StoredDB(db)
+}
+
 // lacksEvent reports whether an expired record is its key's newest, and has had no event.
 func (xc *expiredChecker) lacksEvent(db kv.DB, key []byte, h kv.Head) bool {
 	replaced := newer(xc.newest[serverKey{anyServer, db, string(key)}], flushHead(xc.internals().Note(db, key).Flushed))
-	return h.Expiry > xc.startedAt && !replaced.Newer(h) && xc.published[keyVersion{string(key), h.Version}] == 0
+	return h.Expiry > xc.startedAt && !replaced.Newer(h) && xc.published[keyVersion{db, string(key), h.Version}] == 0
 }
 
 // isStored reports whether a replica has a record. A fault may have destroyed it before its expiry.
@@ -123,7 +135,8 @@ func (xc *expiredChecker) isStored(db kv.DB, key []byte, h kv.Head) bool {
 func (xc *expiredChecker) onCollected(n placement.Server, e *wire.Entry) {
 	expired := e.Head.Kind == kv.Live && !e.Head.LiveAt(xc.w.LatestExpiry())
 	p := kv.HashKey(e.DB, e.Key).Partition()
-	if !xc.isActive() || !expired || !xc.w.Holds(p, n) || xc.internals().Dirty(n, p) { // a dirty one may be joining
+	// A replica that joins again may still be dropping its old records. Its dirty flag reaches the disk later.
+	if !xc.isActive() || !expired || !xc.w.Holds(p, n) || xc.internals().Dirty(n, p) || xc.internals().Moving(p, n) {
 		return
 	}
 	if xc.lacksEvent(e.DB, e.Key, e.Head) && !xc.internals().Note(e.DB, e.Key).Head.Newer(e.Head) {

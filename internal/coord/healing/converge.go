@@ -43,7 +43,7 @@ func (c *Healing) TickConvergence() {
 // since startup.
 func (c *Healing) Converged() (bool, int64) {
 	oldest := c.Hints.Partitions.VerifiedAt[0]
-	for _, at := range c.Hints.Partitions.VerifiedAt {
+	for _, at := range &c.Hints.Partitions.VerifiedAt {
 		if oldest = min(oldest, at); oldest == 0 {
 			break
 		}

@@ -147,7 +147,7 @@ func (c *Admission) Admit() {
 	}
 	why, timedOut := c.blockReason(), c.Time.MonoMillis >= c.until
 	for p := range kv.Partition(kv.Partitions) {
-		if why == fault.OK && !c.held.Has(p) && (timedOut || c.readable(p)) {
+		if why == fault.OK && c.blocked.Has(p) && !c.held.Has(p) && (timedOut || c.readable(p)) {
 			c.blocked.Remove(p)
 		}
 	}

@@ -75,7 +75,7 @@ type collectionClient struct {
 
 const (
 	collectionStepOneIn = 3   // one step in this many is followed by calls
-	stringStepOneIn     = 14  // the same, on strings only
+	stringStepOneIn     = 16  // the same, on strings only
 	swapsOneIn          = 5   // one run in this many has frequent SWAPDB
 	collectionCalls     = 120 // calls that end a history
 	collectionUnknowns  = 4   // writes of unknown outcome that end a history
@@ -243,7 +243,7 @@ func (cw *collectionWorkload) send(h *collectionHistory, client int, form reques
 	if form == asTransaction {
 		c.Watched, from.watches = from.watches == h, nil
 	} else if list[0].Argv[0] == "watch" {
-		c.AddsWatch, from.watches = from.watches == h && cw.generator.rng.IntN(2) == 0, nil
+		c.AddsWatch, from.watches = from.watches == h && cw.generator.rng.IntN(4) > 0, nil
 	}
 	for i := range list {
 		cw.markUsed(h, &list[i])

@@ -21,7 +21,8 @@ import (
 //	$q  one of two queues      $Q  the other queue
 //	$d  a database
 //
-// The words after * are repeated, usually a few times and sometimes dozens of times.
+// The words after * are repeated, usually a few times and sometimes dozens of times. The keys c0 to c2
+// have any type, c3 to cf are counters, and cg to cl are strings.
 
 // collectionTemplates lists the commands of each type. The first one adds members, and the second reads all.
 var collectionTemplates = map[string][]string{

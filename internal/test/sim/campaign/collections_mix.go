@@ -118,12 +118,15 @@ func (cw *collectionWorkload) raceWatchers() {
 		keys = append(keys, "c0", "c0", "c1")
 	}
 	watched := []string{pick(g.rng, keys...), pick(g.rng, keys...)}
+	if g.rng.IntN(3) == 0 {
+		call(clients[2], asCommand, statement("del", "ch", "ci"))
+	}
 	for range 2 {
 		for i, client := range watchers {
 			if cw.clients[client].watches != h {
 				call(client, asCommand, statement("watch", watched[i]))
 			} else {
-				call(client, asCommand, pick(g.rng, statement("type", watched[i]), statement("watch", watched[1-i])))
+				call(client, asCommand, pick(g.rng, statement("type", watched[i]), statement("watch", "cl")))
 			}
 		}
 		cw.settleCalls()
@@ -138,8 +141,8 @@ func (cw *collectionWorkload) raceWatchers() {
 		if i > 0 {
 			if list = append(list, g.drawOnKey(watched[i-1])); g.rng.IntN(4) == 0 {
 				form, list = asCommand, list[1:]
-			} else if g.rng.IntN(8) == 0 { // a watcher notices a write that is undone
-				list = append(list, pick(g.rng, statement("flushdb"), statement("del", watched[i-1])))
+			} else if g.rng.IntN(5) == 0 { // a watcher notices a write that is undone
+				list = g.expandAll("getset cg $v; set " + watched[i-1] + " $e;" + pick(g.rng, "flushdb", "del "+watched[i-1]))
 			}
 		}
 		if call(client, form, list...); g.rng.IntN(5) == 0 {

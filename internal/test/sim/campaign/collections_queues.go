@@ -30,21 +30,21 @@ var queueTemplates = map[string]struct{ workers, others []string }{
 	},
 }
 
-// sendOnQueue sends the request of a worker or a producer, or one that replaces a queue.
+// replacingTemplates replace a queue under its workers.
+var replacingTemplates = []string{"copy c0 $q replace", "rename $q $Q", "move $q 1", "del $q", "pexpire $q 30", "flushdb", "swapdb"}
+
+// sendOnQueue sends the request of a worker or a producer.
 func (cw *collectionWorkload) sendOnQueue(h *collectionHistory, client int, kind string) {
 	g := &cw.generator
-	switch n := g.rng.IntN(10); {
-	case n < 6 && client > 0: // one client is always left to produce
-		cw.send(h, client, asBlocking, g.expandAll(pick(g.rng, queueTemplates[kind].workers...))...)
-	case n == 9:
-		cw.send(h, client, asCommand, g.expand(pick(g.rng, "copy c0 $q replace", "rename $q $Q", "move $q $d", "del $q", "flushdb", "swapdb")))
-	default:
-		form, list := asCommand, g.expandAll(pick(g.rng, queueTemplates[kind].others...))
-		if len(list) > 1 {
-			form = pick(g.rng, asTransaction, asScript)
-		}
-		cw.send(h, client, form, list...)
+	form, templates := asCommand, queueTemplates[kind].others
+	if client > 0 && g.rng.IntN(3) > 0 { // one client is always left to produce
+		form, templates = asBlocking, queueTemplates[kind].workers
 	}
+	list := g.expandAll(pick(g.rng, templates...))
+	if len(list) > 1 {
+		form = pick(g.rng, asTransaction, asScript)
+	}
+	cw.send(h, client, form, list...)
 }
 
 // recordTimeout ends a blocking command that got nothing. The oracle checks that there was nothing to get.
@@ -62,13 +62,9 @@ func (cw *collectionWorkload) recordTimeout(c *collectionCall, r command.Reply) 
 // producersAndWorkers runs two queues that begin empty, and checks that no wakeup is lost. One client
 // watches them. At the end it unblocks the workers beside a last push.
 func producersAndWorkers(c *collectionScenario) bool {
-	kind, setUp := c.generator.kind, "del c1; del c2"
-	if kind == "stream" {
-		setUp += "; xcreate c1 g; xcreate c2 g"
-	} else if kind != "zset" {
-		kind = "list"
-	}
-	c.call(0, asTransaction, c.generator.expandAll(setUp)...)
+	kind := pick(c.rng, "list", "list", "zset", "stream", "stream")
+	c.call(0, asTransaction, c.generator.expandAll("del c1; del c2")...)
+	c.w.Settle()
 	request := func(client int) {
 		if c.mayCall(c.history, client) {
 			c.sendOnQueue(c.history, client, kind)
@@ -77,10 +73,16 @@ func producersAndWorkers(c *collectionScenario) bool {
 	}
 	checked := false
 	const watcher = oracle.CollectionClients - 1
-	for range 4 {
+	for range 3 {
+		if kind == "stream" {
+			c.call(0, asTransaction, c.generator.expandAll("xcreate c1 g; xcreate c2 g")...)
+		}
 		c.ask(watcher, "watch", c.generator.drawWord("$q"))
 		for _, client := range c.rng.Perm(watcher) {
 			request(client)
+		}
+		if c.w.Settle(); c.rng.IntN(2) == 0 {
+			c.call(0, asCommand, c.generator.expandAll(pick(c.rng, replacingTemplates...))...)
 		}
 		checked = c.recordBlockedWorkers() || checked
 		c.call(watcher, asTransaction, statement("type", "c0"))

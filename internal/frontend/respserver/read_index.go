@@ -4,28 +4,21 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/distributedstorage/ds/internal/frontend/readindex"
 	"github.com/distributedstorage/ds/internal/transport/link"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
-// readIndexGate delays each reply until a quorum confirms this router's leadership in a round that started
-// after the command arrived (raft ReadIndex). This keeps a deposed leader from serving stale reads. One
-// queue serves all clients, which preserves the order of replies across connections.
-//
-// The gate has no timeout. Either a round completes, or the raft state machine ends the leadership, and
-// with it this Server.
+// readIndexGate drives a readindex.Gate for concurrent connections. An arriving command takes no lock.
 //
 // Lock order: connection, gate, outbox.
 type readIndexGate struct {
 	confirm func(yes func()) // starts a round; nil disables the gate
-	started atomic.Uint64    // number of rounds started
-	wanted  atomic.Uint64    // round that the latest command needs
+	next    atomic.Uint64    // copy of Gate.NextRound, updated before a round starts
+	wanted  atomic.Uint64    // highest round that a command needs
 	mu      struct {
 		sync.Mutex
-		queue     []gatedOutput
-		last      uint64 // round that the last queue entry needs
-		confirmed uint64 // latest confirmed round
-		inFlight  bool
+		gate      readindex.Gate[gatedOutput]
 		releasing bool // a goroutine is writing the released entries
 	}
 	batch  []gatedOutput // only the releasing goroutine accesses batch and writes
@@ -34,32 +27,40 @@ type readIndexGate struct {
 
 // gatedOutput is the output that a connection may write once a round is confirmed.
 type gatedOutput struct {
-	conn  *Conn
-	upTo  link.Watermark
-	round uint64
+	conn *Conn
+	upTo link.Watermark
 }
 
-func (g *readIndexGate) init(s *Server) { g.confirm = s.cfg.ConfirmLeadership }
+func (g *readIndexGate) init(s *Server) {
+	g.confirm = s.cfg.ConfirmLeadership
+	g.next.Store(g.mu.gate.NextRound())
+}
 
-// requireNextRound records that a command has arrived on c. Its reply needs a round that has not started
-// yet.
+// raiseRound sets round to at least n. With a plain store, a delayed goroutine could lower it.
+func raiseRound(round *atomic.Uint64, n uint64) {
+	for old := round.Load(); old < n && !round.CompareAndSwap(old, n); {
+		old = round.Load()
+	}
+}
+
+// requireNextRound records that a command has arrived on c.
 func (g *readIndexGate) requireNextRound(c *Conn) {
 	if g.confirm != nil {
-		n := g.started.Load() + 1
-		c.round.Store(n)
-		g.wanted.Store(n)
+		n := g.next.Load()
+		raiseRound(&g.wanted, n) // first, so that no output waits for a round that is not wanted
+		raiseRound(&c.round, n)
 	}
 }
 
 // requireLatestRound makes c's next reply wait for the round that the latest command of any client needs. The
 // reply to a blocking command shows the effect of a push that arrived after it.
-func (g *readIndexGate) requireLatestRound(c *Conn) { c.round.Store(g.wanted.Load()) }
+func (g *readIndexGate) requireLatestRound(c *Conn) { raiseRound(&c.round, g.wanted.Load()) }
 
 // StartReadIndex starts a ReadIndex round if commands have arrived since the last one started. The engine
 // calls it once per step, after all connections were read.
 func (s *Server) StartReadIndex() {
 	g := &s.gate
-	if g.confirm == nil || g.wanted.Load() <= g.started.Load() {
+	if g.confirm == nil || g.wanted.Load() < g.next.Load() {
 		return
 	}
 	g.mu.Lock()
@@ -68,12 +69,10 @@ func (s *Server) StartReadIndex() {
 }
 
 func (g *readIndexGate) startRoundLocked() {
-	if g.mu.inFlight || max(g.wanted.Load(), g.mu.last) <= g.started.Load() {
-		return
+	if g.mu.gate.StartRound(g.wanted.Load()) {
+		g.next.Store(g.mu.gate.NextRound())
+		g.confirm(g.onConfirmed)
 	}
-	g.mu.inFlight = true
-	g.started.Add(1)
-	g.confirm(g.onConfirmed)
 }
 
 // submit queues the connection's new output behind all earlier output. It reports whether the caller may
@@ -89,12 +88,12 @@ func (g *readIndexGate) submit(c *Conn) bool {
 		return false
 	}
 	c.gatedUpTo = m
-	round := max(c.round.Load(), g.mu.last)
-	if round <= g.mu.confirmed && len(g.mu.queue) == 0 && !g.mu.releasing {
+	round := c.round.Load()
+	if g.mu.gate.Passes(round) && !g.mu.releasing {
 		c.out.AllowUpTo(m)
 		return true
 	}
-	g.mu.queue, g.mu.last = append(g.mu.queue, gatedOutput{c, m, round}), round
+	g.mu.gate.Hold(gatedOutput{c, m}, round)
 	g.startRoundLocked()
 	return false
 }
@@ -104,7 +103,7 @@ func (g *readIndexGate) submit(c *Conn) bool {
 func (g *readIndexGate) onConfirmed() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.mu.confirmed, g.mu.inFlight = g.started.Load(), false
+	g.mu.gate.Confirm()
 	g.startRoundLocked()
 	if g.mu.releasing {
 		return // that goroutine continues with this round
@@ -129,14 +128,7 @@ func (g *readIndexGate) onConfirmed() {
 // dequeueConfirmedLocked moves the confirmed entries from the queue to the batch, and reports whether there
 // were any.
 func (g *readIndexGate) dequeueConfirmedLocked() bool {
-	n := 0
-	for n < len(g.mu.queue) && g.mu.queue[n].round <= g.mu.confirmed {
-		n++
-	}
 	clear(g.batch)
-	g.batch = append(g.batch[:0], g.mu.queue[:n]...)
-	rest := g.mu.queue[:copy(g.mu.queue, g.mu.queue[n:])]
-	clear(g.mu.queue[len(rest):])
-	g.mu.queue = rest
-	return n > 0
+	g.batch = g.mu.gate.Release(g.batch[:0])
+	return len(g.batch) > 0
 }

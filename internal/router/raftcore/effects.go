@@ -66,7 +66,7 @@ const (
 	// disk, and N identifies the staged rows.
 	InMessage
 	InPropose            // the core of Epoch proposes Step, number N; Effects.Synced acknowledges it
-	InReadIndex          // the core of Epoch requests ReadIndex round N; see Effects.ReadIndexConfirmed
+	InReadIndex          // the core of Epoch requests ReadIndex round N, which replaces one in flight
 	InTransferLeadership // the core has ended: transfer leadership to From or, if that is this member, to any
 	InWritten            // Effects.Write is complete, and took N microseconds
 	InStatus             // From has reported its Status, as it does every StatusTicks

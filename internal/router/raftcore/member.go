@@ -44,13 +44,12 @@ type Member struct {
 
 // leadership is the state of one term as leader. A follower has the zero value.
 type leadership struct {
-	term               uint64
-	termApplied        bool     // the first entry of the term is applied
-	coreStarted        bool     // a core was started
-	pendingSteps       []uint64 // numbers of the steps that are proposed and not yet applied
-	readIndexRequested uint64   // the latest ReadIndex round that the core has requested, if it has not started
-	readIndexInFlight  uint64   // the ReadIndex round in flight
-	transferTicks      int      // ticks until a leadership transfer times out; 0 if there is none
+	term              uint64
+	termApplied       bool     // the first entry of the term is applied
+	coreStarted       bool     // a core was started
+	pendingSteps      []uint64 // numbers of the steps that are proposed and not yet applied
+	readIndexInFlight uint64   // the ReadIndex round in flight
+	transferTicks     int      // ticks until a leadership transfer times out; 0 if there is none
 	watchdog
 }
 
@@ -131,8 +130,8 @@ func (m *Member) handleInput(in *Input, e *Effects) {
 		m.propose(in)
 	case InReadIndex:
 		if in.Epoch == m.term {
-			m.readIndexRequested = in.N
-			m.startReadIndex()
+			m.readIndexInFlight = in.N
+			m.node.ReadIndex(binary.LittleEndian.AppendUint64(nil, in.N))
 		}
 	case InTransferLeadership:
 		m.transferLeadership(in.From)
@@ -231,15 +230,6 @@ func (m *Member) propose(in *Input) {
 	}
 }
 
-// startReadIndex starts the requested ReadIndex round. A round in flight may have started before the latest
-// command, so it cannot be shared: the next round starts when it ends.
-func (m *Member) startReadIndex() {
-	if m.readIndexInFlight == 0 && m.readIndexRequested != 0 {
-		m.readIndexInFlight, m.readIndexRequested = m.readIndexRequested, 0
-		m.node.ReadIndex(binary.LittleEndian.AppendUint64(nil, m.readIndexInFlight))
-	}
-}
-
 // handleReady turns raft's output into effects and queued writes. staged identifies the snapshot that raft
 // was just given, if any.
 func (m *Member) handleReady(staged uint64, e *Effects) {
@@ -265,7 +255,6 @@ func (m *Member) handleReady(staged uint64, e *Effects) {
 		for _, state := range r.ReadStates {
 			if n := binary.LittleEndian.Uint64(state.RequestCtx); n == m.readIndexInFlight {
 				e.ReadIndexConfirmed, m.readIndexInFlight = n, 0
-				m.startReadIndex()
 			}
 		}
 	}

@@ -45,7 +45,6 @@ type member struct {
 	r                 *Router // its core; nil unless it is a leader
 	epoch             uint64
 	proposal          uint64 // number of the proposal in flight; 0: none
-	confirmedRound    uint64 // the latest confirmed ReadIndex round
 	probe             uint64 // the ReadIndex round that the watchdog's probe waits for; 0: none
 	reportedFreeBytes int64  // the free space last reported to the core
 	began             int64  // RaftGroup.clock when its core started
@@ -133,13 +132,11 @@ func (m *member) reportFreeSpace() {
 // probeCore feeds the watchdog. A probe passes the ReadIndex gate, as every command does.
 func (m *member) probeCore() {
 	switch {
-	case m.probe != 0 && m.probe <= m.confirmedRound:
+	case m.probe != 0 && m.probe <= m.gate.confirmed:
 		m.probe = 0
 		m.step(raftcore.Input{Kind: raftcore.InProbed, Epoch: m.epoch})
 	case m.probe == 0 && m.ticks%probeTicks == 0:
-		m.group.clock++
-		m.probe = uint64(m.group.clock)
-		m.step(raftcore.Input{Kind: raftcore.InReadIndex, Epoch: m.epoch, N: m.probe})
+		m.probe = m.requireNextRound()
 	}
 }
 
@@ -168,7 +165,6 @@ func (m *member) step(inputs ...raftcore.Input) {
 		m.cancelTransfers()
 		m.checkSingleLeader()
 	}
-	m.confirmedRound = max(m.confirmedRound, e.ReadIndexConfirmed)
 	if e.Leads != 0 {
 		m.stopCore()
 		m.startCore(e.Leads)
@@ -176,6 +172,9 @@ func (m *member) step(inputs ...raftcore.Input) {
 	}
 	if e.Synced != 0 && e.Synced == m.proposal {
 		m.finishProposal()
+	}
+	if e.ReadIndexConfirmed != 0 {
+		m.confirmRound(e.ReadIndexConfirmed)
 	}
 	if e.StepDown != "" {
 		m.group.World.Printf("* member %d steps down: %s", m.n, e.StepDown)

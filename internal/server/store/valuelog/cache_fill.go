@@ -17,13 +17,13 @@ func (f *pendingFill) add(hash kv.Hash, value []byte) {
 }
 
 // FillCache caches the values of the latest batch. If it is not called, the next read or write does so.
-func (s *Store) FillCache() {
-	f := &s.pendingFill
+func (v *volume) FillCache() {
+	f := &v.pendingFill
 	for from := 0; from < len(f.keys); from += prefetchBatch {
 		keys := f.keys[from:min(from+prefetchBatch, len(f.keys))]
-		s.cache.Prefetch(keys)
+		v.cache.Prefetch(keys)
 		for i, k := range keys {
-			s.cache.Put(k.Hash, f.values[from+i], false) // evict nothing for a value that may never be read
+			v.cache.Put(k.Hash, f.values[from+i], false) // evict nothing for a value that may never be read
 		}
 	}
 	clear(f.values)
@@ -31,7 +31,7 @@ func (s *Store) FillCache() {
 }
 
 // dropCached removes a value from the cache, even if it is still pending.
-func (s *Store) dropCached(hash kv.Hash) {
-	s.FillCache()
-	s.cache.Drop(hash)
+func (v *volume) dropCached(hash kv.Hash) {
+	v.FillCache()
+	v.cache.Drop(hash)
 }

@@ -34,10 +34,10 @@
 // # Compaction
 //
 // Compaction (compaction.go) rewrites the live values of a segment older than the checkpoint as new
-// records. Once those are synced, the file is reused for a later segment. Compaction starts when the
-// segments hold more than 1.6 times the live data, and writes stall for it from 1.9 times. Both thresholds
-// have a slack of up to 128 MiB. Files that are not reused are deleted at a limited rate, over up to 20 s
-// (segment_deletion.go).
+// records. Once those are synced, the file is reused for a later segment. Compaction starts (maintenance.go)
+// when the segments hold more than 1.6 times the live data, and writes stall for it from 1.9 times. Both
+// thresholds have a slack of up to 128 MiB. Files that are not reused are deleted at a limited rate, over up
+// to 20 s (segment_deletion.go).
 //
 // While disk space is low, the thresholds do not apply and all garbage is reclaimed. On a full disk the log
 // continues in preallocated segments, one of which is always kept for compaction. Writes that free space

@@ -13,18 +13,7 @@ import (
 var collectionsFormat = diskformat.Server.Formats[2]
 
 // HasCollections reports whether the volume has ever held a collection or a page.
-func (s *Store) HasCollections() bool { return s.collections }
-
-// format returns the oldest disk format that can represent the volume's contents.
-func (s *Store) format() diskformat.Format {
-	switch {
-	case s.collections:
-		return collectionsFormat
-	case len(s.layout) > 0:
-		return diskformat.Server.Formats[1]
-	}
-	return diskformat.Server.Formats[0]
-}
+func (s *Store) HasCollections() bool { return s.meta.collections }
 
 // upgradeMarker durably raises the volume's format, freeing disk space for that if necessary.
 func (s *Store) upgradeMarker(f diskformat.Format) error {
@@ -38,13 +27,13 @@ func (s *Store) upgradeMarker(f diskformat.Format) error {
 // markForBatch raises the volume's format before its first collection, and reports whether the batch may be
 // written. An error other than a full disk fails the store.
 func (s *Store) markForBatch(batch []replica.Write) bool {
-	if s.collections || !slices.ContainsFunc(batch, func(w replica.Write) bool { return w.Head.OfCollection(w.DB) }) {
+	if s.meta.collections || !slices.ContainsFunc(batch, func(w replica.Write) bool { return w.Head.OfCollection(w.DB) }) {
 		return true
 	}
 	err := s.upgradeMarker(collectionsFormat)
 	if err != nil && !hostfs.IsFull(err) {
 		_ = s.fail(err) // the caller checks s.err
 	}
-	s.collections = err == nil
-	return s.collections
+	s.meta.collections = err == nil
+	return s.meta.collections
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/keydir"
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
@@ -314,4 +315,41 @@ func (l *log) segmentSize(need int64) int64 {
 		return need
 	}
 	return size
+}
+
+// errDeferred means that the value must be fetched from disk.
+var errDeferred = errors.New("not in memory")
+
+// readValue appends the bytes at the value's location to dst, without verifying them.
+func (l *log) readValue(stored keydir.Entry, dst []byte, from *replica.Fetch) ([]byte, error) {
+	length := int(stored.Head.Length)
+	if length == 0 {
+		return dst, nil
+	}
+	g, offset := l.segments[stored.At.Segment], int64(stored.At.Offset)
+	file, loc := g.file, uint64(makePosition(g.generation, offset))
+	if from != nil {
+		if value, found, err := from.Get(loc); found && dst == nil {
+			return value, err
+		} else if found {
+			return append(dst, value...), err
+		}
+	}
+	if cap(dst)-len(dst) < length {
+		dst = append(make([]byte, 0, len(dst)+length), dst...)
+	}
+	out := dst[:len(dst)+length]
+	if from == nil {
+		_, err := file.ReadAt(out[len(dst):], offset)
+		return out, err
+	}
+	if readNoWait(file, out[len(dst):], offset) {
+		return out, nil
+	}
+	from.Add(loc, func() ([]byte, error) {
+		value := make([]byte, length)
+		_, err := file.ReadAt(value, offset)
+		return value, err
+	})
+	return dst, errDeferred
 }

@@ -30,26 +30,26 @@ func Open(dir string, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{
-		dir: dir, fs: o.FS, logf: o.Logf, lock: lock, flushed: map[kv.DB]kv.Version{}, task: newBackgroundTask(o.Synchronous),
-		quota: quota.New(o.FS, dir, o.Memory, o.Logf),
-	}
+	s := &Store{lock: lock, volume: volume{dir: dir, fs: o.FS, logf: o.Logf, quota: quota.New(o.FS, dir, o.Memory, o.Logf)}}
+	s.meta.flushed = map[kv.DB]kv.Version{}
+	s.maintenance = newMaintenance(&s.volume, o.Synchronous)
 	if o.CacheBytes == 0 {
 		o.CacheBytes = s.quota.MaxCacheBytes()
 	}
 	s.cache = valuecache.New(min(o.CacheBytes, s.quota.MaxCacheBytes()))
-	s.warmup.task = newBackgroundTask(o.Synchronous)
+	s.warmup = warmup{volume: &s.volume, task: newBackgroundTask(o.Synchronous)}
 	s.log.pool = &segmentPool{fs: o.FS, dir: dir, logf: o.Logf, task: newBackgroundTask(o.Synchronous)}
 	s.log.pool.deletion = newBackgroundTask(o.Synchronous)
 	s.log.pool.minSize, s.log.pool.slack = segmentLimits(dir, &o)
 	s.log.segments = make([]*segment, 1)
-	if err := s.load(&o); err != nil {
+	r := recovery{Store: s, checkpointer: &s.maintenance.checkpointer, onProgress: o.OnProgress, byGeneration: map[uint32]*segment{}}
+	if err := r.load(o.Random); err != nil {
 		_ = s.Close() // report only the first error
 		return nil, wrapOpenError(dir, err)
 	}
 	s.warmup.before = s.log.active.generation
 	if !o.Synchronous {
-		s.preloadImages()
+		s.warmup.preloadImages()
 	}
 	return s, nil
 }
@@ -139,35 +139,34 @@ func classifyReadError(name string, err error) error {
 }
 
 // load initializes a new volume or opens an existing one, and then runs recovery.
-func (s *Store) load(o *Options) error {
-	if err := diskformat.Server.Check(s.fs, s.dir); err != nil {
+func (l *recovery) load(random io.Reader) error {
+	if err := diskformat.Server.Check(l.fs, l.dir); err != nil {
 		return err
 	}
-	names, err := s.fs.List(s.dir)
+	names, err := l.fs.List(l.dir)
 	if err == nil {
-		s.collections, err = diskformat.Server.HasMarker(s.fs, s.dir, collectionsFormat)
+		l.meta.collections, err = diskformat.Server.HasMarker(l.fs, l.dir, collectionsFormat)
 	}
 	if err != nil {
 		return err
 	}
 	slices.Sort(names)
-	if err := s.checkFiles(names); err != nil {
+	if err := checkFiles(names); err != nil {
 		return err
 	}
-	if err := s.recoverCheckpointFiles(names); err != nil {
+	if err := l.checkpointer.recoverFiles(names); err != nil {
 		return err
 	}
 	fresh := !slices.Contains(names, checkpointName)
 	if fresh {
-		err = s.initialize(o.Random)
+		err = l.initialize(random)
 	} else {
-		err = s.openSegments(names)
+		err = l.openSegments(names)
 	}
 	if err != nil {
 		return err
 	}
-	l := recovery{Store: s, onProgress: o.OnProgress, byGeneration: map[uint32]*segment{}}
-	for _, g := range s.log.segments[1:] {
+	for _, g := range l.log.segments[1:] {
 		l.byGeneration[g.generation] = g
 	}
 	if err := l.loadCheckpoint(); err != nil {
@@ -176,12 +175,12 @@ func (s *Store) load(o *Options) error {
 	if err := l.replayLog(); err != nil {
 		return err
 	}
-	return diskformat.Server.WriteMarker(s.fs, s.dir, s.format())
+	return diskformat.Server.WriteMarker(l.fs, l.dir, l.meta.format())
 }
 
 // checkFiles rejects a directory that holds a Pebble database, or segments without a checkpoint. It ignores
 // unknown files.
-func (s *Store) checkFiles(names []string) error {
+func checkFiles(names []string) error {
 	for _, name := range names {
 		if strings.HasPrefix(name, "MANIFEST-") || strings.HasPrefix(name, "marker.") {
 			return errForeign
@@ -207,38 +206,37 @@ func generationOf(name string) (uint32, bool) {
 }
 
 // initialize creates a new volume by writing an empty checkpoint.
-func (s *Store) initialize(random io.Reader) error {
-	if _, err := io.ReadFull(random, s.identity.Store[:]); err != nil {
+func (l *recovery) initialize(random io.Reader) error {
+	if _, err := io.ReadFull(random, l.meta.identity.Store[:]); err != nil {
 		return fmt.Errorf("generating the store ID: %w", err)
 	}
-	s.setIdentity(s.identity)
-	file, err := s.fs.Create(s.path(checkpointName+newSuffix), vfs.WriteCategoryUnspecified)
+	l.meta.setIdentity(l.meta.identity)
+	file, err := l.fs.Create(l.path(checkpointName+newSuffix), vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
-	var meta encoder
-	meta.add(&entry{op: opIdentity, identity: &s.identity})
+	meta := l.meta.encode()
 	meta.add(&entry{op: opNext, next: firstGeneration})
-	h, b := header{state: s.stateSum()}, make([]byte, headerSize)
+	h, b := header{state: l.stateSum()}, make([]byte, headerSize)
 	h.seal(b, meta.buf, makePosition(0, 0))
 	if _, err = file.Write(append(b, meta.buf...)); err != nil {
 		_ = file.Close()
 		return err
 	}
-	return s.installCheckpoint(&checkpoint{file: file})
+	return l.checkpointer.install(&checkpoint{file: file})
 }
 
 // firstGeneration is the generation of the first segment, which is created after the first checkpoint.
 const firstGeneration = 1
 
 // openSegments opens all segment files among names.
-func (s *Store) openSegments(names []string) error {
+func (l *recovery) openSegments(names []string) error {
 	for _, name := range names {
 		generation, ok := generationOf(name)
 		if !ok {
 			continue
 		}
-		file, err := s.fs.OpenReadWrite(s.path(name), vfs.WriteCategoryUnspecified)
+		file, err := l.fs.OpenReadWrite(l.path(name), vfs.WriteCategoryUnspecified)
 		if err != nil {
 			return err
 		}
@@ -247,11 +245,11 @@ func (s *Store) openSegments(names []string) error {
 		if err == nil {
 			g.size, g.end = info.Size(), info.Size()
 		}
-		s.log.addSegment(g) // even on error, so that Close closes it
+		l.log.addSegment(g) // even on error, so that Close closes it
 		if err != nil {
 			return err
 		}
-		s.log.pool.generation = max(s.log.pool.generation, generation)
+		l.log.pool.generation = max(l.log.pool.generation, generation)
 	}
 	return nil
 }

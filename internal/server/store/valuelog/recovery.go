@@ -16,6 +16,7 @@ import (
 // replaying the log.
 type recovery struct {
 	*Store
+	checkpointer *checkpointer
 	onProgress   func(kv.Partition)
 	byGeneration map[uint32]*segment // segments by generation
 	entries      []entry             // decoded entries of the current frame
@@ -36,7 +37,7 @@ func (l *recovery) loadCheckpoint() error {
 		return err
 	}
 	r := frameReader{file: file, size: info.Size()}
-	for l.replayFrom == 0 {
+	for l.checkpointer.replayFrom == 0 {
 		var f frame
 		if err := r.next(&f); err != nil {
 			return classifyReadError("reading the checkpoint", err)
@@ -47,11 +48,11 @@ func (l *recovery) loadCheckpoint() error {
 		if !l.decodeFrame(&f) {
 			return corruptf("the checkpoint is malformed")
 		}
-		l.replayFrom = l.replayFrame(nil, &f)
+		l.checkpointer.replayFrom = l.replayFrame(nil, &f)
 	}
-	l.checkpointSize, l.checkpointRatio = r.at, sizeRatio(r.at, float64(l.keydir.Size()))
+	l.checkpointer.size, l.checkpointer.ratio = r.at, sizeRatio(r.at, float64(l.keydir.Size()))
 	if next, err := l.fs.Stat(l.path(checkpointName + newSuffix)); err == nil {
-		l.checkpointReserved = min(next.Size(), info.Size())
+		l.checkpointer.reserved = min(next.Size(), info.Size())
 	}
 	return nil
 }
@@ -106,9 +107,9 @@ func (l *recovery) replayFrame(g *segment, f *frame) (next uint32) {
 		case opForget:
 			l.forget(e.part, e.horizon)
 		case opIdentity:
-			l.setIdentity(*e.identity)
+			l.meta.setIdentity(*e.identity)
 		case opLayout:
-			l.setLayout(e.key)
+			l.meta.setLayout(e.key)
 		case opNext:
 			next = e.next
 		}
@@ -142,7 +143,7 @@ func (l *recovery) restoreRecord(e *entry, g *segment, offset uint32) {
 	}
 	hash := kv.HashKey(e.db, e.key)
 	stored, _ := l.keydir.Get(e.db, hash, e.key)
-	l.collections = l.collections || e.head.OfCollection(e.db) // the format marker may have been deleted
+	l.meta.collections = l.meta.collections || e.head.OfCollection(e.db) // the format marker may have been deleted
 	l.putRecord(hash, e, 0, loc, stored)
 }
 
@@ -163,7 +164,7 @@ func (l *recovery) segment(generation uint32) *segment {
 func (l *recovery) replayLog() error {
 	checkpointLSN := l.lsn.Swap(0)
 	var chain []*segment
-	for next := l.replayFrom; next != 0; {
+	for next := l.checkpointer.replayFrom; next != 0; {
 		g := l.byGeneration[next]
 		if next == firstGeneration && len(l.byGeneration) == 0 {
 			break // a new volume has no segment yet
@@ -234,11 +235,11 @@ func (l *recovery) resumeLog(chain []*segment) error {
 	for _, g := range l.log.segments {
 		switch {
 		case g == nil:
-		case g.live > 0 && (g.file == nil || g.generation >= l.replayFrom && !used[g]):
+		case g.live > 0 && (g.file == nil || g.generation >= l.checkpointer.replayFrom && !used[g]):
 			return corruptf("segment %d is missing", g.generation)
 		case g.file == nil:
 			l.log.removeSegment(g)
-		case g.generation >= l.replayFrom && !used[g]:
+		case g.generation >= l.checkpointer.replayFrom && !used[g]:
 			l.log.removeSegment(g)
 			l.log.pool.spare = append(l.log.pool.spare, g)
 		}

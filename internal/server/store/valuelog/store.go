@@ -2,107 +2,45 @@ package valuelog
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"slices"
-	"sync"
-	"sync/atomic"
-
-	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/digest"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store"
-	"github.com/distributedstorage/ds/internal/server/store/keydir"
-	"github.com/distributedstorage/ds/internal/server/store/quota"
-	"github.com/distributedstorage/ds/internal/server/store/valuecache"
 )
 
 // Store is an open volume. Calls must be serialized, except that Sync may run concurrently with the other
 // methods.
-//
-// Invariants:
-//  1. keydir equals the result of recovery from the checkpoint and the log, including digests and
-//     totals.
-//  2. synced <= lsn, and everything up to synced is durable.
-//  3. Once failed is set, nothing more is written to the log.
 type Store struct {
-	dir  string
-	fs   vfs.FS
-	logf func(format string, args ...any)
-	lock io.Closer
-
-	identity     replica.Identity
-	flushed      map[kv.DB]kv.Version
-	layout       []byte
-	collections  bool // see HasCollections
-	keydir       keydir.Directory
-	cache        *valuecache.Cache
+	volume
+	lock         io.Closer
+	maintenance  maintenance
 	warmup       warmup
-	quota        quota.Monitor
-	corruptCount uint64
 	compared     comparedBlocks
-
-	flushSum    uint64 // checksum of flushed: see stateSum
-	identitySum uint64
-	layoutSum   uint64
-
-	log                log
-	task               backgroundTask // runs checkpoint and compaction I/O
-	checkpoint         *checkpoint    // in progress, or nil
-	compaction         *compaction    // in progress, or nil
-	replayFrom         uint32         // generation of the first segment that recovery replays
-	checkpointSize     int64
-	checkpointRatio    float64 // checkpoint size divided by the memory of its records
-	checkpointReserved int64   // length of the current and the next checkpoint file, in bytes
-	backlog            int64   // bytes of maintenance that are due if the log is too large
-
-	lsn    atomic.Uint64 // LSN of the latest batch
-	synced atomic.Uint64
-	failed atomic.Pointer[error]
-	syncMu sync.Mutex // held by Sync and Close
+	corruptCount uint64
 
 	removed      []removedKey          // scratch
 	prefetchKeys []replica.PrefetchKey // scratch
-	pendingFill  pendingFill
-	scanned      []scannedRecord // scratch
-	prefetchSink byte            // keeps the compiler from eliminating prefetch loads
+	prefetchSink byte                  // keeps the compiler from eliminating prefetch loads
 }
 
 var _ replica.Store = (*Store)(nil)
 
-func (s *Store) path(name string) string { return s.fs.PathJoin(s.dir, name) }
-
-func (s *Store) err() error {
-	if err := s.failed.Load(); err != nil {
-		return *err
-	}
-	return nil
-}
-
-// fail puts the store into a permanent error state. The first error wins.
-func (s *Store) fail(err error) error {
-	err = fmt.Errorf("volume %s: %w; it must be reopened and verified", s.dir, err)
-	if s.failed.CompareAndSwap(nil, &err) {
-		s.logf("%v", err)
-	}
-	return s.err()
-}
-
 // Identity returns the volume's stored identity.
-func (s *Store) Identity() replica.Identity { return s.identity }
+func (s *Store) Identity() replica.Identity { return s.meta.identity }
 
 // Flushed returns the flush version of a database.
-func (s *Store) Flushed(db kv.DB) kv.Version { return s.flushed[db] }
+func (s *Store) Flushed(db kv.DB) kv.Version { return s.meta.flushed[db] }
 
 // Prefetch loads the keys' heads, and the values that will be read, into the CPU cache.
 func (s *Store) Prefetch(keys []replica.PrefetchKey) {
 	s.keydir.Prefetch(keys)
 	s.cache.Prefetch(keys)
 	if s.warmup.size > 0 {
-		s.prefetchImages(keys)
+		s.prefetchSink = s.warmup.prefetchImages(keys)
 	}
 }
 
@@ -151,10 +89,10 @@ func (s *Store) TryRead(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.Head
 	if value := s.cache.Get(hash, int(stored.Head.Length)); value != nil && intact(stored.Head, value) {
 		return stored.Head, append(dst, value...), stored.LSN, wire.StatusOK
 	}
-	if value := s.valueFromImage(stored.At, int(stored.Head.Length)); value != nil && intact(stored.Head, value) {
+	if value := s.warmup.valueFromImage(stored.At, int(stored.Head.Length)); value != nil && intact(stored.Head, value) {
 		return stored.Head, append(dst, value...), stored.LSN, wire.StatusOK
 	}
-	out, err := s.readValue(stored, dst, from)
+	out, err := s.log.readValue(stored, dst, from)
 	value := out[len(dst):]
 	switch {
 	case err == errDeferred:
@@ -177,43 +115,6 @@ func intact(h kv.Head, value []byte) bool {
 	return kv.Checksum(h.Kind, h.Expiry, value) == h.Checksum
 }
 
-// errDeferred means that the value must be fetched from disk.
-var errDeferred = errors.New("not in memory")
-
-// readValue appends the bytes at the value's location to dst, without verifying them.
-func (s *Store) readValue(stored keydir.Entry, dst []byte, from *replica.Fetch) ([]byte, error) {
-	length := int(stored.Head.Length)
-	if length == 0 {
-		return dst, nil
-	}
-	g, offset := s.log.segments[stored.At.Segment], int64(stored.At.Offset)
-	file, loc := g.file, uint64(makePosition(g.generation, offset))
-	if from != nil {
-		if value, found, err := from.Get(loc); found && dst == nil {
-			return value, err
-		} else if found {
-			return append(dst, value...), err
-		}
-	}
-	if cap(dst)-len(dst) < length {
-		dst = append(make([]byte, 0, len(dst)+length), dst...)
-	}
-	out := dst[:len(dst)+length]
-	if from == nil {
-		_, err := file.ReadAt(out[len(dst):], offset)
-		return out, err
-	}
-	if readNoWait(file, out[len(dst):], offset) {
-		return out, nil
-	}
-	from.Add(loc, func() ([]byte, error) {
-		value := make([]byte, length)
-		_, err := file.ReadAt(value, offset)
-		return value, err
-	})
-	return dst, errDeferred
-}
-
 // Locate returns the file and offset of a value, so that a test can corrupt it, and drops the value from
 // the caches. file is empty if there is no value.
 func (s *Store) Locate(db kv.DB, key []byte) (file string, offset int64) {
@@ -224,7 +125,7 @@ func (s *Store) Locate(db kv.DB, key []byte) (file string, offset int64) {
 	}
 	s.dropCached(hash)
 	if i := slices.Index(s.warmup.images, s.log.segments[stored.At.Segment]); i >= 0 {
-		s.dropImage(i)
+		s.warmup.dropImage(i)
 	}
 	return s.log.pool.name(s.log.segments[stored.At.Segment].generation), int64(stored.At.Offset)
 }
@@ -278,7 +179,7 @@ func (s *Store) EarliestExpiry(p kv.Partition) int64 { return s.keydir.EarliestE
 // Capacity reports which writes the store accepts, and its memory and disk usage. It also runs maintenance
 // that is due.
 func (s *Store) Capacity() replica.Capacity {
-	s.paceMaintenance(0)
+	s.maintenance.pace(0)
 	s.updateQuota(0)
 	s.log.pool.replenishIfFailed(s.log.segmentSize(0))
 	r := s.quota.Capacity()
@@ -304,38 +205,20 @@ func (s *Store) Synced() replica.LSN { return replica.LSN(s.synced.Load()) }
 // CorruptCount returns the number of records found corrupt and not yet replaced.
 func (s *Store) CorruptCount() uint64 { return s.corruptCount }
 
-// Sync makes all batches applied before the call durable, and returns the LSN of the last one.
-func (s *Store) Sync() (replica.LSN, error) {
-	s.syncMu.Lock()
-	defer s.syncMu.Unlock()
-	if err := s.err(); err != nil {
-		return 0, err
-	}
-	lsn := s.lsn.Load() // read first: the sync may miss batches applied while it runs
-	if err := s.log.sync(); err != nil {
-		return 0, s.fail(err)
-	}
-	s.synced.Store(lsn)
-	return replica.LSN(lsn), nil
-}
-
 // Close releases the volume.
 func (s *Store) Close() error {
 	closed := store.ErrClosed
 	if was := s.failed.Swap(&closed); was != nil && *was == closed {
 		return nil
 	}
-	s.task.finish(true)
-	s.warmup.task.finish(true)
-	for range len(s.warmup.images) {
-		s.dropImage(0)
-	}
+	s.maintenance.task.finish(true)
+	s.warmup.close()
 	s.log.pool.close()
 	s.syncMu.Lock()
 	defer s.syncMu.Unlock()
 	var errs []error
-	if s.checkpoint != nil {
-		errs = append(errs, s.checkpoint.file.Close())
+	if c := s.maintenance.checkpointer.current; c != nil {
+		errs = append(errs, c.file.Close())
 	}
 	for _, g := range s.log.segments {
 		if g != nil && g.file != nil {

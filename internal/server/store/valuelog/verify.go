@@ -36,7 +36,7 @@ func (s *Store) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Status {
 	loc := uint64(makePosition(g.generation, offset))
 	result, found, err := from.Get(loc)
 	if !found {
-		from.Add(loc, s.planCheck(g, offset, stored.Head))
+		from.Add(loc, s.compared.planCheck(s.log.pool, g, offset, stored.Head))
 		return replica.StatusDeferred
 	}
 	if result != nil {
@@ -60,7 +60,7 @@ func (s *Store) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Status {
 // planCheck returns a function that reads a value in the background and verifies its checksum. The
 // function's result is not nil if it also found the value's blocks equal on the device and in the page
 // cache.
-func (s *Store) planCheck(g *segment, offset int64, h kv.Head) func() ([]byte, error) {
+func (c *comparedBlocks) planCheck(pool *segmentPool, g *segment, offset int64, h kv.Head) func() ([]byte, error) {
 	file := g.file
 	buffered := func() ([]byte, error) {
 		value := make([]byte, h.Length)
@@ -69,10 +69,10 @@ func (s *Store) planCheck(g *segment, offset int64, h kv.Head) func() ([]byte, e
 		}
 		return nil, checkValue(h, value)
 	}
-	if file.Fd() == vfs.InvalidFd || s.compared.has(g.generation, offset, int(h.Length), time.Now()) {
+	if file.Fd() == vfs.InvalidFd || c.has(g.generation, offset, int(h.Length), time.Now()) {
 		return buffered
 	}
-	name := s.log.pool.name(g.generation)
+	name := pool.name(g.generation)
 	return func() ([]byte, error) {
 		skip := int(offset % blockBytes)
 		start, end := offset-int64(skip), skip+int(h.Length)

@@ -17,10 +17,12 @@ import (
 // Warm-up checks neither the keydir nor checksums, which would take longer than all the rest. The cache
 // tolerates stale entries.
 type warmup struct {
+	*volume
 	before uint32      // generation of the segment read last
 	images []*segment  // segments that have an image, in copy order
 	size   int64       // bytes of all images, including those being read
 	reader frameReader // reads images[0]; its file is nil until that starts
+	scan   scanBuffer
 	task   backgroundTask
 }
 
@@ -31,32 +33,31 @@ const warmupBatch = 256
 // imageBatchBytes is about how much of the log is read before the images are used.
 const imageBatchBytes = 64 << 20
 
-// warmupStep caches some more values, and reports whether work may remain.
-func (s *Store) warmupStep() bool {
-	r := &s.warmup
-	r.task.finish(false)
-	for r.size > s.cacheBudget() && len(r.images) > 0 { // keys need the memory
-		s.dropImage(len(r.images) - 1)
+// step caches some more values, and reports whether work may remain.
+func (w *warmup) step() bool {
+	w.task.finish(false)
+	for w.size > w.cacheBudget() && len(w.images) > 0 { // keys need the memory
+		w.dropImage(len(w.images) - 1)
 	}
-	if !r.task.busy {
-		s.readImages()
+	if !w.task.busy {
+		w.readImages()
 	}
-	if len(r.images) == 0 {
-		return r.task.busy
+	if len(w.images) == 0 {
+		return w.task.busy
 	}
-	if g := r.images[0]; s.log.segments[g.index] != g || !s.cacheFromImage(g) {
-		s.dropImage(0)
+	if g := w.images[0]; w.log.segments[g.index] != g || !w.cacheFromImage(g) {
+		w.dropImage(0)
 	}
 	return true
 }
 
 // cacheBudget returns the memory available to the cache and the images together, in bytes.
-func (s *Store) cacheBudget() int64 { return min(s.quota.CacheBytes(), s.cache.Reserved()) }
+func (w *warmup) cacheBudget() int64 { return min(w.quota.CacheBytes(), w.cache.Reserved()) }
 
 // imageFits reports whether there is memory for twice a segment's image. An image's values are cached
 // before the image is freed.
-func (s *Store) imageFits(g *segment) bool {
-	return s.cache.Size()+s.warmup.size+2*g.end <= s.cacheBudget()
+func (w *warmup) imageFits(g *segment) bool {
+	return w.cache.Size()+w.size+2*g.end <= w.cacheBudget()
 }
 
 // preloadTimeout is how long Open spends reading images. They load several times faster before the server
@@ -64,28 +65,27 @@ func (s *Store) imageFits(g *segment) bool {
 const preloadTimeout = 4 * time.Second
 
 // preloadImages reads images until preloadTimeout passes or memory is full.
-func (s *Store) preloadImages() {
-	for end := time.Now().Add(preloadTimeout); time.Now().Before(end) && s.readImages(); {
-		s.warmup.task.finish(true)
+func (w *warmup) preloadImages() {
+	for end := time.Now().Add(preloadTimeout); time.Now().Before(end) && w.readImages(); {
+		w.task.finish(true)
 	}
 }
 
 // readImages starts reading the next segments. It returns false if none is left or none fits.
-func (s *Store) readImages() bool {
-	r := &s.warmup
+func (w *warmup) readImages() bool {
 	var list []*segment
 	for bytes := int64(0); bytes < imageBatchBytes; {
-		g := s.latestBefore(r.before)
-		if g == nil || !s.imageFits(g) {
+		g := w.latestBefore(w.before)
+		if g == nil || !w.imageFits(g) {
 			break
 		}
-		list, r.before = append(list, g), g.generation
-		r.size, bytes = r.size+g.end, bytes+g.end
+		list, w.before = append(list, g), g.generation
+		w.size, bytes = w.size+g.end, bytes+g.end
 	}
 	if len(list) == 0 {
 		return false
 	}
-	r.task.start(func() func() {
+	w.task.start(func() func() {
 		images := make([][]byte, len(list))
 		for i, g := range list {
 			images[i] = offheap.Reserve(g.end)
@@ -97,42 +97,41 @@ func (s *Store) readImages() bool {
 		}
 		return func() {
 			for i, g := range list {
-				g.image, r.images = images[i], append(r.images, g)
+				g.image, w.images = images[i], append(w.images, g)
 			}
 		}
 	})
 	return true
 }
 
-func (s *Store) dropImage(i int) {
-	r, g := &s.warmup, s.warmup.images[i]
-	r.images = slices.Delete(r.images, i, i+1)
-	r.size -= g.end
+func (w *warmup) dropImage(i int) {
+	g := w.images[i]
+	w.images = slices.Delete(w.images, i, i+1)
+	w.size -= g.end
 	offheap.Release(g.image)
 	if g.image = nil; i == 0 {
-		r.reader = frameReader{}
+		w.reader = frameReader{}
 	}
 }
 
 // cacheFromImage caches some values from the first image. It returns false if the image is exhausted or the
 // cache is full.
-func (s *Store) cacheFromImage(g *segment) bool {
-	r := &s.warmup.reader
+func (w *warmup) cacheFromImage(g *segment) bool {
+	r := &w.reader
 	if r.file == nil {
 		*r = frameReader{file: g.file, generation: g.generation, size: int64(len(g.image)), window: g.image}
 	}
-	s.scanned, s.prefetchKeys = s.scanned[:0], s.prefetchKeys[:0]
-	defer func() { clear(s.scanned) }() // the records point into the image
+	defer w.scan.reset() // the records point into the image
 	more := true
-	for more && len(s.scanned) < warmupBatch {
+	for more && len(w.scan.records) < warmupBatch {
 		var f frame
 		if more = r.next(&f) == nil; more { // an error means the end of the segment, or corruption
-			s.collectRecords(g, &f)
+			w.scan.collectRecords(g, &f)
 		}
 	}
-	s.cache.Prefetch(s.prefetchKeys)
-	for _, v := range slices.Backward(s.scanned) {
-		if len(v.value) <= valuecache.MaxValue && !s.cache.Has(v.hash) && !s.cache.Put(v.hash, v.value, false) {
+	w.cache.Prefetch(w.scan.keys)
+	for _, v := range slices.Backward(w.scan.records) {
+		if len(v.value) <= valuecache.MaxValue && !w.cache.Has(v.hash) && !w.cache.Put(v.hash, v.value, false) {
 			return false
 		}
 	}
@@ -140,8 +139,8 @@ func (s *Store) cacheFromImage(g *segment) bool {
 }
 
 // latestBefore returns the newest segment older than generation, or nil.
-func (s *Store) latestBefore(generation uint32) (latest *segment) {
-	for _, g := range s.log.segments {
+func (w *warmup) latestBefore(generation uint32) (latest *segment) {
+	for _, g := range w.log.segments {
 		if g != nil && g.live > 0 && g.generation < generation && (latest == nil || g.generation > latest.generation) {
 			latest = g
 		}
@@ -150,26 +149,34 @@ func (s *Store) latestBefore(generation uint32) (latest *segment) {
 }
 
 // valueFromImage returns the bytes at a location from its segment's image, or nil if there is no image.
-func (s *Store) valueFromImage(at keydir.Location, length int) []byte {
+func (w *warmup) valueFromImage(at keydir.Location, length int) []byte {
 	from := int(at.Offset)
-	if g := s.log.segments[at.Segment]; length > 0 && from+length <= len(g.image) {
+	if g := w.log.segments[at.Segment]; length > 0 && from+length <= len(g.image) {
 		return g.image[from : from+length]
 	}
 	return nil
 }
 
-// prefetchImages prefetches the uncached values of the keys from the images.
-func (s *Store) prefetchImages(keys []replica.PrefetchKey) {
-	sum := byte(0)
+// prefetchImages prefetches the uncached values of the keys from the images. The result keeps the compiler
+// from eliminating the loads.
+func (w *warmup) prefetchImages(keys []replica.PrefetchKey) (sum byte) {
 	for _, k := range keys {
-		if !k.Value || s.cache.Has(k.Hash) {
+		if !k.Value || w.cache.Has(k.Hash) {
 			continue
 		}
-		if at := s.keydir.ApproxLocation(k.DB, k.Hash); at.Segment != 0 {
-			for _, b := range s.valueFromImage(at, 1) {
+		if at := w.keydir.ApproxLocation(k.DB, k.Hash); at.Segment != 0 {
+			for _, b := range w.valueFromImage(at, 1) {
 				sum += b
 			}
 		}
 	}
-	s.prefetchSink = sum
+	return sum
+}
+
+// close waits for the background read, and frees the images.
+func (w *warmup) close() {
+	w.task.finish(true)
+	for range len(w.images) {
+		w.dropImage(0)
+	}
 }

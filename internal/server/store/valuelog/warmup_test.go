@@ -24,14 +24,14 @@ func TestWarmupClearsScannedRecords(t *testing.T) {
 	if _, err := s.Sync(); err != nil {
 		t.Fatal(err)
 	}
-	g := s.latestBefore(firstGeneration + 1)
+	g := s.warmup.latestBefore(firstGeneration + 1)
 	g.image = make([]byte, g.size)
 	defer func() { g.image = nil }() // Close would release it as off-heap memory
 	if _, err := g.file.ReadAt(g.image, 0); err != nil {
 		t.Fatal(err)
 	}
-	s.cacheFromImage(g)
-	if len(s.scanned) != 1 || s.scanned[0].value != nil {
-		t.Errorf("scanned records: %+v, want one that is cleared", s.scanned)
+	s.warmup.cacheFromImage(g)
+	if scanned := s.warmup.scan.records[:1]; scanned[0].value != nil {
+		t.Errorf("scanned records: %+v, want one that is cleared", scanned)
 	}
 }

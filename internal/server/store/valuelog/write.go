@@ -5,10 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/zeebo/xxh3"
-
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/kv/digest"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/keydir"
@@ -21,13 +18,13 @@ import (
 // Rejected: raw system calls that bypass the Go scheduler, which are no faster here.
 func (s *Store) Apply(batch []replica.Write, outcomes []replica.Outcome) (replica.LSN, error) {
 	bytes := batchBytes(batch)
-	s.paceMaintenance(bytes)
+	s.maintenance.pace(bytes)
 	s.updateQuota(bytes)
 	accepts := s.writeCapacity()
 	if accepts != wire.CapacityAvailable {
 		bytes = s.acceptedBytes(accepts, batch)
 	}
-	takes := bytes > 0 && s.ensureSpace(bytes) && s.markForBatch(batch)
+	takes := bytes > 0 && s.maintenance.ensureSpace(bytes) && s.markForBatch(batch)
 	if err := s.err(); err != nil {
 		return 0, err
 	}
@@ -146,7 +143,7 @@ func (s *Store) checkWrite(w *replica.Write, stored keydir.Entry) wire.Outcome {
 	}
 	repair := stored.Corrupt && w.Head.Version == stored.Head.Version
 	switch {
-	case !s.flushed[w.DB].Less(w.Head.Version):
+	case !s.meta.flushed[w.DB].Less(w.Head.Version):
 		return wire.Flushed
 	case repair || w.Head.Newer(stored.Head):
 		return wire.Applied
@@ -190,13 +187,6 @@ func (s *Store) dropRecord(db kv.DB, hash kv.Hash, key []byte, stored keydir.Ent
 	s.keydir.Remove(db, hash, key)
 }
 
-// beginFrame starts a frame. It fills the cache first, because the new frame reuses the previous frame's
-// buffer.
-func (s *Store) beginFrame(limit int64) error {
-	s.FillCache()
-	return s.log.beginFrame(limit)
-}
-
 // writeEntry writes a frame with one entry, whose effect the caller has already applied in memory.
 func (s *Store) writeEntry(e *entry, lsn replica.LSN) (replica.LSN, error) {
 	if err := s.beginFrame(int64(len(e.key)) + maxEntryOverhead); err != nil {
@@ -220,8 +210,8 @@ func (s *Store) commitFrame(lsn replica.LSN) (replica.LSN, error) {
 // Flush removes the database's records at or below version. It does nothing unless version is above the
 // previous flush version.
 func (s *Store) Flush(db kv.DB, version kv.Version) (replica.LSN, error) {
-	s.ensureSpace(0)
-	if err := s.err(); err != nil || !s.flushed[db].Less(version) {
+	s.maintenance.ensureSpace(0)
+	if err := s.err(); err != nil || !s.meta.flushed[db].Less(version) {
 		return s.LSN(), err
 	}
 	s.flush(db, version)
@@ -229,28 +219,15 @@ func (s *Store) Flush(db kv.DB, version kv.Version) (replica.LSN, error) {
 }
 
 func (s *Store) flush(db kv.DB, version kv.Version) {
-	s.setFlushed(db, version)
+	s.meta.setFlushed(db, version)
 	for p := range kv.Partition(kv.Partitions) {
 		s.removeWhere(p, db, func(h kv.Head) bool { return !version.Less(h.Version) })
 	}
 }
 
-func (s *Store) setFlushed(db kv.DB, version kv.Version) {
-	s.flushSum += flushItem(db, version) - flushItem(db, s.flushed[db])
-	s.flushed[db] = version
-}
-
-// flushItem returns a flush's contribution to stateSum.
-func flushItem(db kv.DB, version kv.Version) uint64 {
-	if version.IsZero() {
-		return 0
-	}
-	return digest.Item(db, 0, kv.Head{Version: version})
-}
-
 // Forget purges the partition's records that are behind the GC horizon.
 func (s *Store) Forget(p kv.Partition, horizon kv.GCHorizon) (replica.LSN, error) {
-	s.paceMaintenance(0)
+	s.maintenance.pace(0)
 	if err := s.err(); err != nil || s.keydir.EarliestExpiry(p) > horizon.Expired || !s.forget(p, horizon) {
 		return s.LSN(), err
 	}
@@ -312,13 +289,13 @@ func (s *Store) Advance(to replica.LSN) (replica.LSN, error) {
 
 // SetIdentity durably replaces the identity. It panics if the store ID differs.
 func (s *Store) SetIdentity(id replica.Identity) error {
-	if err := s.err(); err != nil || id == s.identity {
+	if err := s.err(); err != nil || id == s.meta.identity {
 		return err
 	}
-	if id.Store != s.identity.Store {
-		panic(fmt.Sprintf("store: cannot change the store ID from %v to %v", s.identity.Store, id.Store))
+	if id.Store != s.meta.identity.Store {
+		panic(fmt.Sprintf("store: cannot change the store ID from %v to %v", s.meta.identity.Store, id.Store))
 	}
-	s.setIdentity(id)
+	s.meta.setIdentity(id)
 	if _, err := s.writeEntry(&entry{op: opIdentity, identity: &id}, s.LSN()); err != nil {
 		return err
 	}
@@ -326,33 +303,22 @@ func (s *Store) SetIdentity(id replica.Identity) error {
 	return err
 }
 
-func (s *Store) setIdentity(id replica.Identity) {
-	s.identity, s.identitySum = id, xxh3.Hash(appendIdentity(nil, &id))
-}
-
 // Layout returns the last value passed to SetLayout.
-func (s *Store) Layout() []byte { return s.layout }
+func (s *Store) Layout() []byte { return s.meta.layout }
 
 // SetLayout stores the replica layout. Earlier releases cannot read a log with a layout entry, so it first
 // upgrades the volume's format marker.
 func (s *Store) SetLayout(layout []byte) (replica.LSN, error) {
-	s.ensureSpace(int64(len(layout)))
-	if err := s.err(); err != nil || bytes.Equal(layout, s.layout) {
+	s.maintenance.ensureSpace(int64(len(layout)))
+	if err := s.err(); err != nil || bytes.Equal(layout, s.meta.layout) {
 		return s.LSN(), err
 	}
-	before := s.format()
-	s.setLayout(layout)
-	if after := s.format(); after != before {
+	before := s.meta.format()
+	s.meta.setLayout(layout)
+	if after := s.meta.format(); after != before {
 		if err := s.upgradeMarker(after); err != nil {
 			return 0, s.fail(err)
 		}
 	}
 	return s.writeEntry(&entry{op: opLayout, key: layout}, s.LSN()+1)
 }
-
-func (s *Store) setLayout(layout []byte) {
-	s.layout, s.layoutSum = bytes.Clone(layout), xxh3.Hash(layout)
-}
-
-// stateSum returns a checksum over all heads, the flush versions, the identity and the layout.
-func (s *Store) stateSum() uint64 { return s.keydir.Sum() + s.flushSum + s.identitySum + s.layoutSum }

@@ -93,8 +93,8 @@ func checkKeyspace(t testing.TB, s replica.Store, records map[RecordKey]Record, 
 	}
 }
 
+// checkPartition and its callees do not call t.Helper, which costs more than the check of a partition.
 func checkPartition(t testing.TB, s replica.Store, p kv.Partition, records map[RecordKey]Record) (digest.Digest, kv.Version) {
-	t.Helper()
 	var sum digest.Digest
 	var highest kv.Version
 	var last *wire.Entry
@@ -117,7 +117,6 @@ func checkPartition(t testing.TB, s replica.Store, p kv.Partition, records map[R
 }
 
 func checkRecord(t testing.TB, s replica.Store, e *wire.Entry) Record {
-	t.Helper()
 	head, value, lsn, status := s.Read(e.DB, e.Key, nil)
 	byHead, headLSN := s.Head(e.DB, e.Key)
 	if head != e.Head || byHead != e.Head || lsn != headLSN || lsn > s.LSN() {
@@ -131,7 +130,6 @@ func checkRecord(t testing.TB, s replica.Store, e *wire.Entry) Record {
 
 // scanAll returns all entries of a partition, scanning page by page.
 func scanAll(t testing.TB, s replica.Store, p kv.Partition, maxBytes int) []wire.Entry {
-	t.Helper()
 	var all []wire.Entry
 	cursor := kv.Cursor{Hash: p.First()}
 	for more := true; more; {

@@ -54,6 +54,7 @@ func TestReserveKeepsCheckpoint(t *testing.T) {
 // The last rename of a checkpoint is not synced, so recovery must find the reserved file under its previous
 // name too.
 func TestReserveAfterPowerLoss(t *testing.T) {
+	t.Parallel()
 	d := newFullDisk(t, 2<<20)
 	for ; d.disk.free() > d.disk.size/10 && d.set(d.keys, 10) == wire.Applied; d.keys++ {
 	}
@@ -73,6 +74,7 @@ func TestReserveAfterPowerLoss(t *testing.T) {
 // If other processes fill the disk just before the reservation grows, the existing reservation still
 // counts.
 func TestFailedReserve(t *testing.T) {
+	t.Parallel()
 	for _, part := range []int64{10, 13} {
 		d := newFullDisk(t, 2<<20)
 		for ; d.disk.free() > d.disk.size*part/100 && d.set(d.keys, 10) == wire.Applied; d.keys++ {

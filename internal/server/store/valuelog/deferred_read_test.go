@@ -33,6 +33,7 @@ func (noCacheFile) Fd() uintptr { return 1 << 30 } // an invalid descriptor
 // TestDeferredReads interleaves deferred reads with overwrites and compaction. Each result must match the
 // model at the time the read completes.
 func TestDeferredReads(t *testing.T) {
+	t.Parallel()
 	for _, values := range []int64{-1, 256 << 10} {
 		s, err := valuelog.Open(t.TempDir(), valuelog.Options{FS: noCacheFS{vfs.Default}, SegmentSize: 16 << 10, Synchronous: true, CacheBytes: values})
 		if err != nil {
@@ -89,7 +90,7 @@ func TestWarmup(t *testing.T) {
 }
 
 func testWarmup(t *testing.T, synchronous bool) {
-	dir, o := t.TempDir(), valuelog.Options{FS: noCacheFS{vfs.Default}, SegmentSize: 16 << 10, Synchronous: true}
+	dir, o := "volume", valuelog.Options{FS: noCacheFS{vfs.NewMem()}, SegmentSize: 16 << 10, Synchronous: true}
 	s, err := valuelog.Open(dir, o)
 	if err != nil {
 		t.Fatal(err)
@@ -105,7 +106,7 @@ func testWarmup(t *testing.T, synchronous bool) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := storetest.Damage(vfs.Default, file, int(at), []byte("rot")); err != nil {
+	if err := storetest.Damage(o.FS, file, int(at), []byte("rot")); err != nil {
 		t.Fatal(err)
 	}
 	o.Synchronous = synchronous

@@ -61,17 +61,14 @@ func (d *fullDisk) restart() {
 
 // set writes a value of the given length.
 func (d *fullDisk) set(key, length int) wire.Outcome {
-	d.Helper()
 	return d.write(live(fmt.Sprint(key), noise(length, byte(key)), 0))
 }
 
 func (d *fullDisk) del(key int) wire.Outcome {
-	d.Helper()
 	return d.write(replica.Write{Key: fmt.Append(nil, key), Head: kv.Head{Kind: kv.Tombstone, Checksum: kv.Checksum(kv.Tombstone, 0, nil)}})
 }
 
 func (d *fullDisk) write(w replica.Write) wire.Outcome {
-	d.Helper()
 	d.version++
 	w.Head.Version.Seq = d.version
 	out := make([]replica.Outcome, 1)
@@ -111,6 +108,7 @@ func (d *fullDisk) deleteKeys(part int) {
 // A store that filled its disk accepts new records after a few deletes, without further writes, although it
 // would tolerate that much garbage on a larger disk.
 func TestDeletesFreeSpace(t *testing.T) {
+	t.Parallel()
 	for _, length := range []int{100, 1000, 10_000} {
 		t.Run(fmt.Sprint(length), func(t *testing.T) {
 			d := newFullDisk(t, 4<<20)
@@ -124,6 +122,7 @@ func TestDeletesFreeSpace(t *testing.T) {
 
 // A server that has given up a third of its partitions is no longer nearly full.
 func TestDroppedPartitionsEndTheWarning(t *testing.T) {
+	t.Parallel()
 	d := newFullDisk(t, 32<<20)
 	for ; d.store.Capacity().Disk < 905; d.keys++ {
 		d.set(d.keys, 4000)
@@ -142,6 +141,7 @@ func TestDroppedPartitionsEndTheWarning(t *testing.T) {
 
 // Stores that filled a disk together accept new records after a few of their keys are deleted.
 func TestDeletesOnASharedDisk(t *testing.T) {
+	t.Parallel()
 	disk := &sharedDisk{MemFS: vfs.NewMem(), size: 64 << 20}
 	stores := []*fullDisk{disk.store(t, "a"), disk.store(t, "b"), disk.store(t, "c")}
 	for accepted := true; accepted; {
@@ -168,6 +168,7 @@ func TestDeletesOnASharedDisk(t *testing.T) {
 // Every key can be deleted after other processes have filled the disk, and the values' space becomes
 // available.
 func TestDeletesOnDiskFilledByOthers(t *testing.T) {
+	t.Parallel()
 	for _, length := range []int{0, 10, 100, 1000, 10_000} {
 		size := int64(4 << 20)
 		if length < 100 { // keeps the number of keys down
@@ -191,6 +192,7 @@ func TestDeletesOnDiskFilledByOthers(t *testing.T) {
 // On a disk that other processes have filled, a store can overwrite records, restart repeatedly and flush.
 // It accepts all writes once space is freed.
 func TestDiskFilledByOthers(t *testing.T) {
+	t.Parallel()
 	d := newFullDisk(t, 4<<20)
 	for ; d.keys < 100; d.keys++ {
 		d.set(d.keys, 1000)

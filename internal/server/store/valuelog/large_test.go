@@ -79,10 +79,27 @@ func TestPowerCutInsideALargeBatch(t *testing.T) {
 	}
 }
 
+// preallocatingFS gives a new file its size at once. MemFS would grow it byte by byte.
+type preallocatingFS struct{ vfs.FS }
+
+type preallocatingFile struct{ vfs.File }
+
+func (p preallocatingFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
+	f, err := p.FS.OpenReadWrite(name, c, o...)
+	return preallocatingFile{f}, err
+}
+
+func (f preallocatingFile) Preallocate(offset, length int64) (err error) {
+	if offset == 0 {
+		_, err = f.Write(make([]byte, length))
+	}
+	return err
+}
+
 // A value of the maximum size survives a power loss if and only if it was synced.
 func TestLargestValue(t *testing.T) {
 	mem := vfs.NewCrashableMem()
-	s, err := valuelog.Open("volume", valuelog.Options{FS: mem, Synchronous: true})
+	s, err := valuelog.Open("volume", valuelog.Options{FS: preallocatingFS{mem}, Synchronous: true})
 	if err != nil {
 		t.Fatal(err)
 	}

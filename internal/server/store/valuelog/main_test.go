@@ -35,9 +35,9 @@ func live(key string, value []byte, version uint64) replica.Write {
 }
 
 func apply(t testing.TB, s *valuelog.Store, writes ...replica.Write) replica.LSN {
-	t.Helper()
 	lsn, err := s.Apply(writes, make([]replica.Outcome, len(writes)))
 	if err != nil {
+		t.Helper()
 		t.Fatal(err)
 	}
 	return lsn

@@ -87,11 +87,15 @@ func TestPowerCutInside(t *testing.T) {
 func powerCutInside(t *testing.T, seed uint64) {
 	c, fs := newCrashRecorder(seed)
 	s := open(t, fs)
-	opened, id := len(c.cuts), s.Identity().Store
+	opened, checked := len(c.cuts), 0
 	history := map[replica.LSN]storetest.State{}
 	keep := func() {
 		state := storetest.Check(t, s)
 		history[state.LSN] = state
+		for ; checked < len(c.cuts); checked++ { // at once, because each cut holds a copy of the volume
+			checkCut(t, &c.cuts[checked], checked >= opened, history)
+			c.cuts[checked].fs = nil
+		}
 	}
 	keep()
 	rng := rand.New(rand.NewPCG(seed, 3))
@@ -120,6 +124,7 @@ func powerCutInside(t *testing.T, seed uint64) {
 			c.setSynced(lsn)
 		}
 	}
+	keep()
 	c.arm(false)
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
@@ -129,22 +134,22 @@ func powerCutInside(t *testing.T, seed uint64) {
 			t.Errorf("%d cuts, and none before a change of %s: too few to prove anything", len(c.cuts), of)
 		}
 	}
-	for i, cut := range c.cuts {
-		for range 2 { // the second Open sees the result of the first recovery
-			s := open(t, cut.fs)
-			state := storetest.Check(t, s)
-			if err := s.Close(); err != nil {
-				t.Fatalf("%s: %v", cut.what, err)
-			}
-			if i < opened {
-				continue // during the first Open, it only has to open
-			}
-			if state.Identity.Store != id || state.LSN < cut.synced {
-				t.Fatalf("%s: store %v, LSN %d; want %v, at least %d", cut.what, state.Identity.Store, state.LSN, id, cut.synced)
-			}
-			if want, ok := history[state.LSN]; !ok || !reflect.DeepEqual(state, want) {
-				t.Fatalf("%s: %d records at LSN %d differ from the state after that batch (%d)", cut.what, len(state.Records), state.LSN, len(want.Records))
-			}
+}
+
+// checkCut recovers a volume after a power loss. It must have a state of the history, identity included,
+// unless the power failed before the first Open had returned.
+func checkCut(t *testing.T, c *cut, opened bool, history map[replica.LSN]storetest.State) {
+	for range 2 { // the second Open sees the result of the first recovery
+		s := open(t, c.fs)
+		state := storetest.Check(t, s)
+		if err := s.Close(); err != nil {
+			t.Fatalf("%s: %v", c.what, err)
+		}
+		if opened && state.LSN < c.synced {
+			t.Fatalf("%s: LSN %d, want at least %d", c.what, state.LSN, c.synced)
+		}
+		if want := history[state.LSN]; opened && !reflect.DeepEqual(state, want) {
+			t.Fatalf("%s: %d records at LSN %d differ from the state after that batch (%d)", c.what, len(state.Records), state.LSN, len(want.Records))
 		}
 	}
 }

@@ -60,7 +60,10 @@ func newestFile(fs vfs.FS, dir, pattern string) (newest string) {
 func Content(fs vfs.FS, name string) []byte {
 	f, err := fs.Open(name)
 	must(err)
-	b, err := io.ReadAll(f)
+	info, err := f.Stat()
+	must(err)
+	b := make([]byte, info.Size())
+	_, err = io.ReadFull(f, b)
 	must(errors.Join(err, f.Close()))
 	return b
 }

@@ -13,14 +13,9 @@ import (
 )
 
 // startGated starts a server whose ReadIndex rounds the test confirms.
-func startGated(t *testing.T, adjust func(*Config)) (*Server, chan func()) {
+func startGated(t *testing.T) (*Server, chan func()) {
 	rounds := make(chan func(), 1)
-	s, _ := startPort(t, func(c *Config) {
-		c.ConfirmLeadership = func(yes func()) { rounds <- yes }
-		if adjust != nil {
-			adjust(c)
-		}
-	})
+	s, _ := startPort(t, func(c *Config) { c.ConfirmLeadership = func(yes func()) { rounds <- yes } })
 	return s, rounds
 }
 
@@ -42,7 +37,7 @@ func invalidate(s *Server, key string) {
 }
 
 func TestPushWaitsBehindReply(t *testing.T) {
-	s, rounds := startGated(t, nil)
+	s, rounds := startGated(t)
 	c := dial(t, s)
 	c.send("HELLO 3\r\nCLIENT TRACKING ON\r\nSET k old\r\n")
 	(<-rounds)()
@@ -60,7 +55,7 @@ func TestPushWaitsBehindReply(t *testing.T) {
 
 // A command that arrives during a ReadIndex round needs the next round.
 func TestReadIndexRoundMustStartAfterCommand(t *testing.T) {
-	s, rounds := startGated(t, nil)
+	s, rounds := startGated(t)
 	a, b := dial(t, s), dial(t, s)
 	a.send("PING\r\n")
 	first := <-rounds
@@ -75,7 +70,7 @@ func TestReadIndexRoundMustStartAfterCommand(t *testing.T) {
 
 // An invalidation that is redirected to another connection does not overtake the reply that it invalidates.
 func TestRedirectedPushWaits(t *testing.T) {
-	s, rounds := startGated(t, nil)
+	s, rounds := startGated(t)
 	c, d := dial(t, s), dial(t, s)
 	d.send("CLIENT ID\r\n")
 	(<-rounds)()
@@ -97,7 +92,7 @@ func TestRedirectedPushWaits(t *testing.T) {
 }
 
 func TestQuitWaits(t *testing.T) {
-	s, rounds := startGated(t, nil)
+	s, rounds := startGated(t)
 	c := dial(t, s)
 	c.send("SET k v\r\nQUIT\r\n")
 	yes := <-rounds
@@ -108,7 +103,7 @@ func TestQuitWaits(t *testing.T) {
 }
 
 func TestHalfClosedWaits(t *testing.T) {
-	s, rounds := startGated(t, nil)
+	s, rounds := startGated(t)
 	c := dial(t, s)
 	c.send("SET k v\r\nGET k\r\n")
 	_ = c.conn.(*net.TCPConn).CloseWrite()
@@ -122,7 +117,7 @@ func TestHalfClosedWaits(t *testing.T) {
 // A probe needs a ReadIndex round, as a client does. A probe's timeout does not affect the gate: the late
 // round still releases the waiting replies.
 func TestLateRoundReleasesReplies(t *testing.T) {
-	s, rounds := startGated(t, nil)
+	s, rounds := startGated(t)
 	c := dial(t, s)
 	c.send("SET k v\r\n")
 	yes := <-rounds
@@ -137,7 +132,7 @@ func TestLateRoundReleasesReplies(t *testing.T) {
 
 // A paused command needs a round that starts after it resumes.
 func TestPausedCommandNeedsALaterRound(t *testing.T) {
-	s, rounds := startGated(t, nil)
+	s, rounds := startGated(t)
 	a, b, c := dial(t, s), dial(t, s), dial(t, s)
 	a.send("CLIENT PAUSE 3600000 WRITE\r\n")
 	(<-rounds)()
@@ -158,8 +153,8 @@ func TestPausedCommandNeedsALaterRound(t *testing.T) {
 // A tracking client gets the invalidation before the writer gets its reply, even if the push is queued
 // behind a reply that needs a later round.
 func TestWriterReplyFollowsThePush(t *testing.T) {
-	rounds := make(chan func(), 1)
-	s, e := startPort(t, func(c *Config) { c.ConfirmLeadership = func(yes func()) { rounds <- yes } })
+	s, rounds := startGated(t)
+	e := s.cfg.Engine.(*mapEngine)
 	x, y := dial(t, s), dial(t, s)
 	x.send("HELLO 3\r\nCLIENT TRACKING ON\r\nGET k\r\n")
 	(<-rounds)()
@@ -181,4 +176,53 @@ func TestWriterReplyFollowsThePush(t *testing.T) {
 	(<-rounds)()
 	x.want("+PONG", ">2", "$10", "invalidate", "*1", "$1", "k")
 	y.want("+OK")
+}
+
+// Each kind of reply needs a round of its own, whether the core, the session or the port produces it.
+func TestEveryReplyWaits(t *testing.T) {
+	s, rounds := startGated(t)
+	for _, request := range []string{
+		"SET k v", "GET k", "MGET k l", "MULTI\r\nGET k\r\nEXEC", "WATCH k", "EVAL \"return 1\" 0", "BLPOP l 1", "KEYS *",
+		"SCAN 0", "DBSIZE", "INFO", "CONFIG GET timeout", "ACL USERS", "PUBLISH c m", "SUBSCRIBE c", "UNKNOWN", "*x",
+	} {
+		t.Log(request)
+		c := dial(t, s)
+		c.send(request + "\r\n")
+		c.wantNothing()
+		replied := make(chan error)
+		go func() { _, err := c.in.Peek(1); replied <- err }()
+		for waiting := true; waiting; {
+			select {
+			case yes := <-rounds: // a command of several steps may need several
+				yes()
+			case err := <-replied:
+				if waiting = false; err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+	}
+}
+
+// The reply to a blocking command shows the push that woke it, so it needs the round of that push.
+func TestWokenCommandNeedsTheRoundOfThePush(t *testing.T) {
+	s, rounds := startGated(t)
+	e := s.cfg.Engine.(*mapEngine)
+	waiter, pusher := dial(t, s), dial(t, s)
+	e.holdReplies()
+	waiter.send("BLPOP l 0\r\n")
+	<-e.arrived
+	s.StartReadIndex()
+	(<-rounds)()
+	pusher.send("LPUSH l e\r\n")
+	<-e.arrived
+	e.mu.Lock()
+	push := e.held[1]
+	e.held = e.held[:1] // the push's own reply would hold back all later output
+	e.mu.Unlock()
+	e.release()
+	waiter.wantNothing()
+	(<-rounds)()
+	waiter.line()
+	s.findConn(push.r.Conn).close(reasonStopped)
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
@@ -65,8 +66,18 @@ func (s *Server) Start() error {
 		return err
 	}
 	s.store, s.opened, s.durable = gcObserver{st, s}, s.w.now.Mono, st.LSN()
-	s.replica = replica.New(replica.Config{Number: s.number, Zone: s.zone}, s.store)
+	s.replica = replica.New(replica.Config{Number: s.number, Zone: s.zone}, shortPages{s.store, s.w})
 	return s.replica.CheckNumber()
+}
+
+// shortPages limits a store's listing pages to World.ListingBytes.
+type shortPages struct {
+	replica.Store
+	w *World
+}
+
+func (s shortPages) Scan(p kv.Partition, after kv.Cursor, dst []byte, maxBytes int) ([]byte, bool, replica.LSN) {
+	return s.Store.Scan(p, after, dst, min(maxBytes, cmp.Or(s.w.ListingBytes, maxBytes)))
 }
 
 // gcObserver wraps a store, and calls World.OnForget with each record that is about to be garbage

@@ -175,6 +175,7 @@ func (r *run) configureWorld() {
 	if r.p.Full {
 		r.w.Limit = step.Limit{Bytes: 1, Policy: wire.NoEviction}
 	}
+	r.w.ListingBytes = pick(r.p.stream(0x115), 0, 1, 100)
 	r.w.Notifies, r.w.NotifiesExpired = r.p.Seed%3 == 0 || r.p.Seed%9 == 1, r.p.Seed%9 < 6
 	r.w.OnDiskLoss = func(n placement.Server) int { return r.model.limitPowerLoss(int(n), 2) }
 	r.useEngines()

@@ -2,6 +2,7 @@ package valuelog_test
 
 import (
 	"math/rand/v2"
+	"runtime"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -14,7 +15,12 @@ import (
 
 // Single-goroutine tests are in files tagged !race. The race detector would find nothing there, and would
 // take minutes.
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	// The tests copy thousands of volumes with a tiny live heap, which would keep the collector running.
+	ballast := make([]byte, 32<<20)
+	defer runtime.KeepAlive(ballast)
+	goleak.VerifyTestMain(m)
+}
 
 func open(t testing.TB, fs vfs.FS) *valuelog.Store {
 	t.Helper()

@@ -27,8 +27,8 @@
 //     later information, and the power fails before another server has connected. No known seed does this.
 //   - With three routers, the real journal only mirrors a model of each disk, and has no torn writes or disk
 //     errors. The step from a group to --alone --adopt is not simulated. No reply has a deadline, except in
-//     the liveness checks. The transport between routers and the ReadIndex gate are models; the real ones and
-//     the client proxy are tested with real processes.
+//     the liveness checks. The transport between routers is a model; the real one and the client proxy are
+//     tested with real processes.
 //   - The liveness checks of three routers first close the links of servers that are in a handshake. Such a
 //     server waits 20 s for a leader that is paused just then. All servers reach all routers during a check.
 //   - A server that was given up during --adopt, and returns with its data: docs/recovery.md describes what

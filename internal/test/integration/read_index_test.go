@@ -1,0 +1,57 @@
+package integration
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"syscall"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+// A leader answers no read while both followers are stopped, whether from its hot-key cache or from servers.
+func TestNoReadWithoutFollowers(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	store, err := testbed.New(testbed.Config{Binaries: binaries, Dir: t.TempDir(), Routers: 3})
+	must(t, err)
+	defer store.Close()
+	must(t, store.StartInSync(ctx))
+	var leader *testbed.Program
+	must(t, testbed.Until(ctx, waitTimeout, "a router leads", func(context.Context) (bool, string) {
+		leader = store.Leader()
+		return leader != nil, "none does"
+	}))
+	client := redis.NewClient(&redis.Options{Addr: leader.Flag("--clients"), MaxRetries: -1, ReadTimeout: waitTimeout})
+	defer client.Close()
+	must(t, testbed.Retry(ctx, waitTimeout, "a write succeeds", func(ctx context.Context) error {
+		return client.MSet(ctx, "hot", 1, "cold", 1).Err()
+	}))
+	reads := [][]any{{"GET", "hot"}, {"GET", "cold"}, {"EXISTS", "absent"}, {"MGET", "cold", "absent"}, {"DBSIZE"}, {"SCAN", 0}}
+	var conns []*redis.Conn
+	for range reads { // connect first, or only the handshake would wait
+		c := client.Conn()
+		defer c.Close()
+		must(t, c.Get(ctx, "hot").Err()) // repeated reads cache the key
+		conns = append(conns, c)
+	}
+	for _, p := range store.Routers {
+		if p != leader {
+			must(t, p.Signal(syscall.SIGSTOP))
+			_, err := syscall.Wait4(p.Pid(), nil, syscall.WUNTRACED, nil) // the signal is asynchronous
+			must(t, err)
+		}
+	}
+	var readers sync.WaitGroup
+	for i, read := range reads {
+		readers.Go(func() {
+			if reply, err := conns[i].Do(ctx, read...).Result(); err == nil || errors.Is(err, redis.Nil) {
+				t.Errorf("%v is answered with %v", read, reply)
+			}
+		})
+	}
+	readers.Wait() // the leader steps down, and closes the connections
+}

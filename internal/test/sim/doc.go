@@ -12,6 +12,8 @@
 //     or resize request. A real disk can fail right after it was verified.
 //   - A key whose only up-to-date replica is corrupt gets the error ROTTEN until a client overwrites it, and the
 //     store does not converge. The campaign never corrupts the last intact replica of a value.
+//   - The checks of deadlines and refusals trust the router's view of whether it serves, and of which servers are
+//     connected, slow or dirty. Only the campaign's floors limit how many calls that exempts.
 //   - A read that returns a later write of its own client would pass the oracle. The core keeps the order of a
 //     key's commands.
 //   - The campaign's scripts have at most 32 keys. It checks that BUSY has a reason, but not that it is prompt,

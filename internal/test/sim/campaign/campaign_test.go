@@ -20,6 +20,9 @@ func TestCampaign(t *testing.T) {
 	for _, f := range totals.Failures {
 		t.Error(Report(f))
 	}
+	for _, text := range (Options{}).Shortfalls(totals) {
+		t.Error(text)
+	}
 }
 
 // TestSameSeedSameTrace checks determinism, without which failures cannot be reproduced.

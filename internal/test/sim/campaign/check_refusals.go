@@ -42,7 +42,8 @@ func (lc *livenessChecker) checkRefusal(c *oracle.Call) {
 	}
 	switch c.Fault {
 	case fault.Busy, fault.NoBuffer:
-		if c.Ahead+lc.calls.issued[c.Key]-c.Before >= contendedCalls || lc.out.Seen[stateForeign] > 0 {
+		foreign := func(o *oracle.Call) bool { return o.Key == c.Key && o.In.Tag == 0 && o.In.Cmd == command.Set && !o.Repeats }
+		if c.Ahead+lc.calls.issued[c.Key]-c.Before >= contendedCalls || slices.ContainsFunc(lc.calls.history.Calls, foreign) {
 			return
 		}
 	case fault.ScriptBusy, fault.FunctionBusy:

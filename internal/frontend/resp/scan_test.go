@@ -32,9 +32,10 @@ func scanAll(t *testing.T, r *rig, options ...string) (seen map[string]int, call
 }
 
 func TestScanSeesEveryKeyOnce(t *testing.T) {
-	for _, n := range []int{0, 1, 30, 5000} {
+	for _, n := range []int{0, 1, 30, 500, 5000} {
 		for _, count := range []string{"1", "2", "10", "1000", "100000"} {
 			r := newRig(nil)
+			r.core.ShortPages = n == 500
 			r.call("SELECT", "3")
 			for i := range n {
 				r.call("SET", fmt.Sprint("key:", i), "v")

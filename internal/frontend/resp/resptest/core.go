@@ -26,6 +26,8 @@ type Core struct {
 	Hinted map[kv.Partition]bool
 	// Lists counts the OpList requests.
 	Lists int
+	// ShortPages ends each OpList page after one key, as the core may if keys are long or deleted.
+	ShortPages bool
 
 	partitions map[dbPartition]map[string]entry
 	watched    map[step.ConnID]map[dbPartition]map[string]bool
@@ -279,7 +281,7 @@ func (c *Core) listKeys(pl dbPartition, in *step.Input, r *step.Reply) {
 	})
 	r.Code = step.ReplyList
 	for i, f := range keys {
-		if i >= int(in.N) && f.h != keys[i-1].h {
+		if (i >= int(in.N) || c.ShortPages && i > 0) && f.h != keys[i-1].h {
 			r.N = int64(f.h)
 			return
 		}

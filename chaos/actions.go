@@ -128,15 +128,12 @@ func (t *trial) starve(ctx context.Context, target string) error {
 	burst := t.load
 	burst.Prefix += "burst-"
 	burst.Workers, burst.Rate, burst.MaxValue, burst.ReadOnly = 4, 500, 16<<10, 0
-	bursting, stop := context.WithCancel(ctx)
-	ended := make(chan error, 1)
-	go func() { ended <- load.Run(bursting, burst, t.recorder) }()
+	defer load.Background(ctx, func(ctx context.Context) { load.Run(ctx, burst, t.recorder) })()
 	err := t.stack.Starve(ctx, target)
-	stop()
 	if err == nil {
 		t.result.MemoryKilled++
 	}
-	return errors.Join(err, <-ended)
+	return err
 }
 
 // maxLostKeys bounds the keys per database that one silent loss removes.

@@ -15,6 +15,7 @@ import (
 	"github.com/distributedstorage/ds/chaos/report"
 	"github.com/distributedstorage/ds/chaos/schedule"
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // settings holds the flags. "make chaos" sets those that have an environment variable.
@@ -61,7 +62,7 @@ func (s settings) plans() ([]schedule.Plan, error) {
 	}
 	var plans []schedule.Plan
 	for _, name := range names {
-		plan, err := schedule.New(strings.TrimSpace(name), s.Seed, servers, s.Duration)
+		plan, err := schedule.New(strings.TrimSpace(name), s.Seed, testbed.Servers, s.Duration)
 		if err != nil {
 			return nil, err
 		}

@@ -67,19 +67,11 @@ const (
 func (p *progress) run(ctx context.Context) {
 	p.client = load.Client(p.stack.Clients, 0)
 	defer p.client.Close()
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
-	for n := 1; ; n++ {
-		select {
-		case <-ctx.Done():
-			p.clearLine()
-			return
-		case <-tick.C:
-			p.counters.sample(ctx)
-			state := p.poll(ctx)
-			if ctx.Err() == nil && (p.terminal || n%pollsPerLine == 0) {
-				p.show(state)
-			}
+	defer p.clearLine()
+	for n := 1; load.Sleep(ctx, pollInterval); n++ {
+		p.counters.sample(ctx)
+		if state := p.poll(ctx); ctx.Err() == nil && (p.terminal || n%pollsPerLine == 0) {
+			p.show(state)
 		}
 	}
 }
@@ -144,29 +136,4 @@ func (p *progress) recovered(servers []client.Server) (list []string) {
 		list = append(list, schedule.Router, schedule.Leader)
 	}
 	return list
-}
-
-// A tick that takes longer than clockLate means that the machine stalled, so that no client could observe a
-// reply.
-const (
-	clockTick = 20 * time.Millisecond
-	clockLate = 100 * time.Millisecond
-)
-
-// watchClock records machine stalls on the timeline.
-func (t *trial) watchClock(ctx context.Context) {
-	tick := time.NewTicker(clockTick)
-	defer tick.Stop()
-	last := time.Now()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			if late := time.Since(last); late > clockLate {
-				t.timeline.Stall(late)
-			}
-			last = time.Now()
-		}
-	}
 }

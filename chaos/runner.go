@@ -12,15 +12,8 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// The topology of docker-compose.yml.
-const (
-	servers   = 3
-	replicas  = 2
-	databases = 2 // used by the clients, out of 16
-)
-
-// readyTimeout bounds the wait for a new store to be in sync, and each wait of the audit.
-const readyTimeout = 60 * time.Second
+// databases is the number of databases that hold registers.
+const databases = 2
 
 // runner runs scenarios in sequence on one Compose project. Each scenario starts on a converged, audited
 // store and uses its own keys. After a failure, the runner creates a new project.
@@ -85,7 +78,7 @@ func (a *runner) prepare(ctx context.Context, proxied, three bool) error {
 	}
 	client := load.Client(a.stack.Clients, 0)
 	defer client.Close()
-	return testbed.WaitInSync(ctx, client, servers, readyTimeout)
+	return testbed.WaitInSync(ctx, client, testbed.Servers, testbed.WaitTimeout)
 }
 
 func (a *runner) build(ctx context.Context, proxied bool) error {

@@ -3,8 +3,8 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
-	"slices"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -13,10 +13,10 @@ import (
 	"github.com/distributedstorage/ds/chaos/account"
 	"github.com/distributedstorage/ds/chaos/schedule"
 	"github.com/distributedstorage/ds/chaos/timeline"
-	"github.com/distributedstorage/ds/internal/test/audit"
 	"github.com/distributedstorage/ds/internal/test/check"
 	"github.com/distributedstorage/ds/internal/test/history"
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -29,8 +29,6 @@ type trial struct {
 	settings
 	plan      schedule.Plan
 	load      load.Options
-	queue     *load.Queue         // nil if the scenario has no queue workload
-	group     *load.ConsumerGroup // nil if queue is
 	stack     *testbed.Containers
 	client    *redis.Client
 	recorder  *history.Recorder
@@ -40,8 +38,7 @@ type trial struct {
 	placement map[string][]int // servers of the hot and read-only keys
 	broken    map[string]schedule.Action
 	result    *account.Scenario
-	torn      []check.Finding // inconsistent backups
-	leader    string          // the service that schedule.Leader stands for
+	leader    string // the service that schedule.Leader stands for
 }
 
 func newTrial(s settings, plan schedule.Plan, prefix string) *trial {
@@ -58,99 +55,58 @@ func newTrial(s settings, plan schedule.Plan, prefix string) *trial {
 	}
 }
 
-// run fills the store, injects and heals faults, waits for convergence, and verifies the result.
-func (t *trial) run(ctx context.Context) error {
-	t.recorder = history.NewRecorder()
-	t.timeline = timeline.New(t.recorder.Now)
+// run runs the scenario, and fills in the result. It returns an error if the run was aborted.
+func (t *trial) run(ctx context.Context) (err error) {
 	t.load.Address = t.stack.Clients
 	t.client = load.Client(t.stack.Clients, 0)
 	defer t.client.Close()
-	var err error
 	if t.counters, err = newCounters(ctx, t.stack.Ops); err != nil {
-		return err
-	}
-	if err := t.fillAndLocate(ctx); err != nil {
-		return err
-	}
-	if err := t.fillQueue(ctx); err != nil {
-		return err
-	}
-	err = t.injectUnderLoad(ctx)
-	t.timeline.End()
-	t.collectCounts()
-	if err != nil {
-		return err
-	}
-	logf("faults healed; waiting for convergence")
-	healed := time.Now()
-	if err := testbed.WaitConverged(ctx, t.client, healed, t.Heal); err != nil {
-		return err
-	}
-	t.result.Converge = time.Since(healed).Seconds()
-	t.counters.sample(ctx)
-	t.collectCounts()
-	return t.verify(ctx)
-}
-
-// fillAndLocate writes the read-only keys and looks up the placement of the keys.
-func (t *trial) fillAndLocate(ctx context.Context) error {
-	if err := load.Fill(t.load, t.recorder); err != nil {
 		return err
 	}
 	keys := t.load.AllHot()
 	for database, list := range t.load.ReadOnlyKeys() {
 		keys[database] = append(keys[database], list...)
 	}
-	var err error
-	t.placement, err = t.audit().Placement(ctx, keys)
-	return err
-}
-
-// fillQueue creates the job queue and the stream, unless the scenario loses the router's volume: only the
-// journal makes a move between two lists atomic.
-func (t *trial) fillQueue(ctx context.Context) error {
-	if t.plan.Requirements.Adopted {
-		return nil
+	if t.placement, err = robustness.QueryPlacement(ctx, t.stack.Clients, keys); err != nil {
+		return err
 	}
-	t.queue = &load.Queue{Address: t.stack.Clients, Prefix: t.load.Prefix}
-	t.group = &load.ConsumerGroup{Address: t.stack.Clients, Prefix: t.load.Prefix}
-	return errors.Join(t.queue.Fill(ctx), t.group.Fill(ctx))
-}
-
-func (t *trial) audit() audit.Audit {
-	routers := schedule.Routers
-	if !t.plan.ThreeRouters {
-		routers = routers[:1]
+	store := robustness.Services{Controller: t.stack, Address: t.stack.Clients, Routers: schedule.Routers[:1]}
+	if t.plan.ThreeRouters {
+		store.Routers = schedule.Routers
 	}
-	return audit.Audit{Stack: t.stack, Address: t.stack.Clients, Servers: servers, Service: schedule.Server, Routers: routers, Logf: logf, Timeout: readyTimeout}
-}
-
-// injectUnderLoad runs the clients while the plan's steps execute. All services are up when it returns.
-func (t *trial) injectUnderLoad(ctx context.Context) error {
-	t.progress = newProgress(t)
-	working, stopWork := context.WithCancel(ctx)
-	defer stopWork()
-	var all errgroup.Group
-	all.Go(func() error { return load.Run(working, t.load, t.recorder) })
-	if t.queue != nil {
-		all.Go(func() error { t.queue.Run(working); return nil })
-		all.Go(func() error { t.group.Run(working); return nil })
-	}
-	if t.Files != "" {
-		all.Go(func() error { return load.WriteFiles(ctx, t.load, t.Files, t.plan.Duration, t.recorder) })
+	scenario := robustness.Scenario{
+		Store: store, Fault: robustness.Fault{Inject: t.inject}, Heal: t.Heal, MaxGap: t.plan.Requirements.Gap, Logf: logf,
+		OnConverged: t.counters.sample,
+		Registers:   t.load, RegistersOnly: t.plan.Requirements.Adopted,
+		Traffic: load.Traffic{Prefix: t.load.Prefix, Backlog: 2000, Pause: 50 * time.Millisecond},
 	}
 	if t.plan.Requirements.Backups {
-		all.Go(func() error { return t.backUp(working) })
+		scenario.BackupPath = filepath.Join(t.Report, t.stack.Project+".rdb")
+		defer os.Remove(scenario.BackupPath)
 	}
-	all.Go(func() error { t.progress.run(working); return nil })
-	all.Go(func() error { t.watchClock(working); return nil })
-	err := t.runSteps(ctx)
-	t.result.Duration = float64(t.recorder.Now()) / 1e9
-	stopWork()
-	if workErr := all.Wait(); err == nil {
-		err = workErr
+	r, err := scenario.Run(ctx)
+	if t.timeline != nil {
+		t.timeline.End()
+		t.collectCounts(r)
+		t.checkLiveness(r)
+	}
+	if errors.Is(err, robustness.ErrViolated) {
+		return nil
 	}
 	return err
+}
+
+// inject executes the plan, and meanwhile stores the files. All services are up when it returns.
+func (t *trial) inject(ctx context.Context, r *robustness.Run) error {
+	t.recorder, t.timeline, t.progress = r.Recorder, timeline.New(r.Recorder.Now), newProgress(t)
+	defer load.Background(ctx, t.progress.run)()
+	var files errgroup.Group
+	if t.Files != "" {
+		files.Go(func() error { return load.WriteFiles(ctx, t.load, t.Files, t.plan.Duration, t.recorder) })
+	}
+	err := t.runSteps(ctx)
+	t.result.Duration = float64(t.recorder.Now()) / 1e9
+	return errors.Join(err, files.Wait())
 }
 
 // runSteps executes the steps in order. An open-ended plan stops at the first episode boundary after its
@@ -161,8 +117,8 @@ func (t *trial) runSteps(ctx context.Context) error {
 		if t.plan.Open && step.Begins >= t.plan.Must && time.Since(begin) > t.plan.Duration {
 			break
 		}
-		if err := wait(ctx, step.Wait); err != nil {
-			return err
+		if !load.Sleep(ctx, step.Wait) {
+			return ctx.Err()
 		}
 		t.progress.beginStep(step)
 		t.counters.sample(ctx) // a killed router loses its counters
@@ -170,76 +126,34 @@ func (t *trial) runSteps(ctx context.Context) error {
 			return err
 		}
 	}
-	return wait(ctx, t.plan.Rest)
-}
-
-func wait(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-timer.C:
-		return nil
-	}
+	load.Sleep(ctx, t.plan.Rest)
+	return ctx.Err()
 }
 
 // collectCounts copies the counters and history statistics into the result.
-func (t *trial) collectCounts() {
+func (t *trial) collectCounts(r *robustness.Run) {
 	a, total := t.result, t.counters.total
 	a.Owed, a.Buffered = total(testbed.HintsRecorded), total(testbed.Buffered)
 	a.Early, a.Late = total(testbed.EarlyCorrections), total(testbed.LateCorrections)
 	a.Wiped, a.RolledBack, a.Adopted, a.Declared = total(testbed.Wiped), total(testbed.RolledBack), total(testbed.Adopted), total(testbed.Lost)
 	a.Writes, a.Acknowledged, a.Errors = t.recorder.Writes(), t.recorder.Acknowledged(), t.recorder.Faults()
-	ops := t.recorder.Operations()
-	a.Operations = len(ops)
+	a.Jobs, a.Entries, a.Transfers, a.Backups = r.Queue.Completed(), r.Stream.Completed(), r.Bank.Completed(), r.Backups.Completed()
+	a.Operations, a.Gap, a.Converge = len(r.Operations), r.Gap.Seconds(), r.Converged.Seconds()
+	for _, keys := range load.Touched(r.Operations) {
+		a.Keys += len(keys)
+	}
 	a.Course = account.Course{
-		Seconds: a.Duration, Rates: timeline.Rates(ops, int64(a.Duration*1e9)), Samples: t.timeline.Samples(), Bands: t.timeline.Bands(),
+		Seconds: a.Duration, Rates: timeline.Rates(r.Operations, int64(a.Duration*1e9)), Samples: t.timeline.Samples(), Bands: t.timeline.Bands(),
 	}
-}
-
-// verify reads back all keys and checks them against the history.
-func (t *trial) verify(ctx context.Context) error {
-	ops := t.recorder.Operations()
-	liveness := t.liveness()
-	classes, slow := liveness.Check(ops)
-	t.result.Classes, t.result.Findings = classes, slow
-	t.result.Worst = liveness.WorstWrites(ops, time.Second)
-	gap := liveness.Gaps(ops)[0]
-	if t.result.Gap = gap.Seconds(); t.plan.Requirements.Gap > 0 && gap > t.plan.Requirements.Gap {
-		slow = append(slow, check.Finding{Rule: check.Live, Key: "(any)", Reason: fmt.Sprintf("no request succeeded for %v", gap)})
-	}
-
-	var jobs []check.Finding
-	if t.queue != nil {
-		var err error
-		if t.result.Jobs, jobs, err = t.queue.Check(ctx); err != nil {
-			return err
-		}
-		var entries []check.Finding
-		if t.result.Entries, entries, err = t.group.Check(ctx); err != nil {
-			return err
-		}
-		jobs = append(jobs, entries...)
-	}
-	final, err := t.audit().Run(ctx, load.Touched(ops), t.recorder)
-	if err != nil {
-		return err
-	}
-	ops = t.recorder.Operations()
-	t.result.Keys, t.result.Operations = len(final), len(ops)
-	logf("checking %d operations on %d keys", len(ops), len(final))
-	t.result.Findings = slices.Concat(check.Run(ops, final, check.Options{Replicas: replicas}), jobs, t.torn, slow)
-	return nil
 }
 
 // redialDelay is how long a client may take to notice that the router is back. After several failures,
 // go-redis dials once per second.
 const redialDelay = 2 * time.Second
 
-// liveness returns the run's outages and stalls, for the LIVE rule.
-func (t *trial) liveness() check.Liveness {
-	l := check.Liveness{Placement: t.placement, Bound: t.Live}
+// checkLiveness adds the latencies and the findings of the LIVE rule to the result.
+func (t *trial) checkLiveness(r *robustness.Run) {
+	l := check.Liveness{Placement: t.placement, Bound: t.Live, Stalls: r.Stalls}
 	for _, b := range t.timeline.Bands() {
 		if schedule.Number(b.Service) < 0 {
 			b.To += int64(redialDelay)
@@ -248,8 +162,7 @@ func (t *trial) liveness() check.Liveness {
 			Span: check.Span{From: b.From, To: b.To}, Server: schedule.Number(b.Service), Action: b.Action,
 		})
 	}
-	for _, s := range t.timeline.Stalls() {
-		l.Stalls = append(l.Stalls, check.Span(s))
-	}
-	return l
+	classes, slow := l.Check(r.Operations)
+	t.result.Classes, t.result.Worst = classes, l.WorstWrites(r.Operations, time.Second)
+	t.result.Findings = append(r.Findings, slow...)
 }

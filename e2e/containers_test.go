@@ -46,7 +46,7 @@ func up(t *testing.T, flags ...string) *store {
 		s := schedule.Server(i)
 		ids[s] = m.start(s, serverImage, testcontainers.WithCmd("--router=router:7400", fmt.Sprint("--number=", i))).GetContainerID()
 	}
-	c := testbed.AttachContainers(ids, clients.String(), ops.String())
+	c := testbed.AttachContainers(t.Context(), ids, clients.String(), ops.String())
 	t.Cleanup(func() { must(t, c.Destroy(context.Background())) })
 	return awaitInSync(t, c)
 }
@@ -64,7 +64,7 @@ func (m *containerFactory) start(service, image string, more ...testcontainers.C
 		if service == schedule.Router { // started first, so removed last
 			volumes = append(volumes, secret)
 		}
-		must(m.t, testcontainers.TerminateContainer(c, testcontainers.RemoveVolumes(volumes...)))
+		must(m.t, testcontainers.TerminateContainer(c, testcontainers.RemoveVolumes(volumes...), testcontainers.StopTimeout(0)))
 	})
 	must(m.t, err)
 	return c

@@ -7,6 +7,7 @@ import (
 
 	"github.com/distributedstorage/ds/chaos/schedule"
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -14,42 +15,44 @@ import (
 func TestEarlyCorrection(t *testing.T) {
 	parallelDockerTest(t)
 	s := up(t)
-	s.write()
-	s.takeDown(s.Kill, 1)
-	s.write()
-	if c, err := testbed.QueryConverged(s.ctx, s.client); err != nil || c.Converged || c.Owed == 0 || c.Buffered != 0 {
-		t.Errorf("with pending hints: %+v, %v", c, err)
-	}
-	must(t, s.Start(s.ctx, schedule.Server(1)))
-	s.converged()
-	if s.counter(testbed.EarlyCorrections) == 0 {
-		t.Error("no early correction took place")
-	}
-	s.verify()
+	s.runScenario(func(r *robustness.Run) {
+		s.takeDown(s.Kill, 1)
+		must(t, r.AwaitWrites(s.ctx, 30))
+		r.StopLoad()
+		// Sixty keys cover every pair of servers, and each write must be acknowledged.
+		must(t, load.Fill(load.Options{Address: s.Clients, Databases: 1, ReadOnly: 60, MaxValue: 100}, r.Recorder))
+		if c, err := testbed.QueryConverged(s.ctx, s.client); err != nil || c.Converged || c.Owed == 0 || c.Buffered != 0 {
+			t.Errorf("with pending hints: %+v, %v", c, err)
+		}
+		must(t, s.Start(s.ctx, schedule.Server(1)))
+		s.converged()
+		if s.counter(testbed.EarlyCorrections) == 0 {
+			t.Error("no early correction took place")
+		}
+	})
 }
 
 // TestLateCorrection checks read repair: a read restores a key that a server has silently lost.
 func TestLateCorrection(t *testing.T) {
 	parallelDockerTest(t)
 	s := up(t, "--sweep=compare")
-	placement := s.write()
+	const key = "key"
+	must(t, s.client.Set(s.ctx, key, "value", 0).Err())
 	s.converged()
-	for name, servers := range placement {
-		_, key := load.Split(name)
-		for _, victim := range servers { // the primary replica, then the other
-			t.Logf("server %d loses %s", victim, key)
-			s.takeDown(s.Stop, victim)
-			must(t, s.Containers.LoseKeys(s.ctx, schedule.Server(victim), 0, []string{key}))
-			must(t, s.Start(s.ctx, schedule.Server(victim)))
-			s.awaitReplicaKind(key, victim, "none") // DS WHY shows the loss without repairing it
-			before := s.counter(testbed.LateCorrections)
-			must(t, s.client.Get(s.ctx, key).Err())
-			s.awaitReplicaKind(key, victim, "live")
-			if late := s.counter(testbed.LateCorrections) - before; late != 1 {
-				t.Errorf("%v late corrections, want 1", late)
-			}
+	placement, err := robustness.QueryPlacement(s.ctx, s.Clients, map[int][]string{0: {key}})
+	must(t, err)
+	for _, victim := range placement[load.Name(0, key)][:testbed.Replicas] { // the primary replica, then the other
+		t.Logf("server %d loses %s", victim, key)
+		s.takeDown(s.Stop, victim)
+		must(t, s.Containers.LoseKeys(s.ctx, schedule.Server(victim), 0, []string{key}))
+		must(t, s.Start(s.ctx, schedule.Server(victim)))
+		s.awaitReplicaKind(key, victim, "none") // DS WHY shows the loss without repairing it
+		before := s.counter(testbed.LateCorrections)
+		must(t, s.client.Get(s.ctx, key).Err())
+		s.awaitReplicaKind(key, victim, "live")
+		if late := s.counter(testbed.LateCorrections) - before; late != 1 {
+			t.Errorf("%v late corrections, want 1", late)
 		}
-		break
 	}
 	s.converged()
 }

@@ -64,7 +64,7 @@ func TestSeveralHosts(t *testing.T) {
 	clients, env := threeHosts(t, home)
 	paste := func(b doctest.Block) {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(context.Background(), 5*waitTimeout)
+		ctx, cancel := testbed.WithTimeout(context.Background(), 5*waitTimeout)
 		defer cancel()
 		out, err := b.Paste(ctx, "..", env)
 		t.Logf("%s\n%s", b.Place, out)

@@ -13,7 +13,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/distributedstorage/ds/internal/test/testbed"
+	"github.com/distributedstorage/ds/internal/test/load"
 )
 
 // The limits that apply if DS_STREAM_ENTRIES or DS_LIST_JOBS is set. They need an idle machine.
@@ -31,12 +31,8 @@ func TestStreamLargerThanMemory(t *testing.T) {
 	if !timed {
 		entries, turn = 10_000, 100*time.Millisecond
 	}
-	ctx := context.Background()
-	c, err := testbed.NewContainers(ctx, "..", "ds-e2e", "e2e/testdata/small-memory.yml")
-	must(t, err)
-	t.Cleanup(func() { must(t, c.Destroy(ctx)) })
-	must(t, c.Up(ctx))
-	s := largeStream{awaitInSync(t, c), redis.NewClient(&redis.Options{Addr: c.Clients, PoolSize: 60, ReadTimeout: waitTimeout})}
+	ctx, c := t.Context(), compose(t, "e2e/testdata/small-memory.yml")
+	s := largeStream{c, redis.NewClient(&redis.Options{Addr: c.Clients, PoolSize: 60, ReadTimeout: waitTimeout})}
 	defer s.db.Close()
 	s.fill(entries)
 
@@ -138,9 +134,7 @@ func (s largeStream) leavePending(entries int) {
 // longestWaitDuring returns the greatest latency of a client that writes another key while run runs.
 func (s largeStream) longestWaitDuring(run func()) time.Duration {
 	var longest time.Duration
-	ctx, stop := context.WithCancel(s.ctx)
-	var other sync.WaitGroup
-	other.Go(func() {
+	stop := load.Background(s.ctx, func(ctx context.Context) {
 		for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
 			began := time.Now()
 			if err := s.db.Incr(s.ctx, "other").Err(); err != nil {
@@ -149,11 +143,9 @@ func (s largeStream) longestWaitDuring(run func()) time.Duration {
 			longest = max(longest, time.Since(began))
 		}
 	})
-	defer other.Wait() // if run ends the test
-	defer stop()
+	defer stop() // if run ends the test
 	run()
 	stop()
-	other.Wait()
 	return longest
 }
 

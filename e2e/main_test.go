@@ -11,7 +11,11 @@ import (
 	"github.com/testcontainers/testcontainers-go/log"
 
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
+
+// joinedSwarm is set if TestSwarm has put the engine into a Swarm.
+var joinedSwarm bool
 
 func TestMain(m *testing.M) {
 	load.SilenceRedisLog()
@@ -20,11 +24,16 @@ func TestMain(m *testing.M) {
 	// remote Docker host when it runs inside a container.
 	os.Setenv("TESTCONTAINERS_RYUK_DISABLED", "true")
 	os.Setenv("TESTCONTAINERS_HOST_OVERRIDE", "127.0.0.1")
-	os.Exit(m.Run())
+	if m.Run(); joinedSwarm {
+		if err := command(waitTimeout, "docker", "swarm", "leave", "--force"); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+	}
 }
 
 func command(limit time.Duration, name string, args ...string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	ctx, cancel := testbed.WithTimeout(context.Background(), limit)
 	defer cancel()
 	if out, err := exec.CommandContext(ctx, name, args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w\n%s", name, err, out)

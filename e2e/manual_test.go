@@ -83,7 +83,7 @@ func (u *user) paste(text string) { u.run(doctest.Block{Place: "e2e", Text: text
 
 func (u *user) run(b doctest.Block) {
 	u.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*waitTimeout)
+	ctx, cancel := testbed.WithTimeout(context.Background(), 2*waitTimeout)
 	defer cancel()
 	out, err := b.Paste(ctx, u.dir, u.env)
 	must(u.t, err)

@@ -17,16 +17,17 @@ func TestLongestValues(t *testing.T) {
 	parallelDockerTest(t)
 	s := compose(t)
 	const length, clients = 32 << 20, 16
-	patient := redis.NewClient(&redis.Options{Addr: s.Clients, PoolSize: clients, ReadTimeout: waitTimeout, WriteTimeout: waitTimeout})
+	patient := redis.NewClient(&redis.Options{Addr: s.Clients, PoolSize: clients, ReadTimeout: -1})
 	defer patient.Close()
 	if err := patient.Set(s.ctx, "longer", make([]byte, length+1), 0).Err(); err == nil {
 		t.Errorf("%d bytes is not the default maximum value size", length)
 	}
 	round := func(fill byte) {
+		value := bytes.Repeat([]byte{fill}, length)
 		var all sync.WaitGroup
 		for n := range clients {
 			all.Go(func() {
-				key, value := fmt.Sprintf("long-%d", n), bytes.Repeat([]byte{fill}, length)
+				key := fmt.Sprintf("long-%d", n)
 				if err := patient.Set(s.ctx, key, value, 0).Err(); err != nil {
 					t.Errorf("SET %s: %v", key, err)
 				}
@@ -43,9 +44,5 @@ func TestLongestValues(t *testing.T) {
 	round('c') // the journal must replace the earlier values
 	must(t, s.Start(s.ctx, schedule.Server(1)))
 	s.converged()
-	for _, service := range s.Services() {
-		if died, err := s.Died(s.ctx, service); died || err != nil {
-			t.Errorf("%s has died: %v, %v", service, died, err)
-		}
-	}
+	s.expectNoneDied()
 }

@@ -96,9 +96,8 @@ func awaitServing(t *testing.T, addr, password string) {
 	t.Helper()
 	client := redis.NewClient(&redis.Options{Addr: addr, Password: password})
 	defer client.Close()
-	must(t, testbed.Until(t.Context(), waitTimeout, "the store serves", func(ctx context.Context) (bool, string) {
-		err := client.Set(ctx, "key", "value", time.Hour).Err()
-		return err == nil, fmt.Sprint(err)
+	must(t, testbed.Retry(t.Context(), waitTimeout, "the store serves", func(ctx context.Context) error {
+		return client.Set(ctx, "key", "value", time.Hour).Err()
 	}))
 	if value, err := client.Get(t.Context(), "key").Result(); value != "value" {
 		t.Errorf("got %q, %v", value, err)

@@ -9,30 +9,27 @@ import (
 
 	"github.com/distributedstorage/ds/chaos/schedule"
 	"github.com/distributedstorage/ds/client"
-	"github.com/distributedstorage/ds/internal/test/audit"
-	"github.com/distributedstorage/ds/internal/test/check"
-	"github.com/distributedstorage/ds/internal/test/history"
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // waitTimeout bounds steps that normally take a second or two, on a host that runs other tests too.
-const waitTimeout = 60 * time.Second
+const waitTimeout = testbed.WaitTimeout
 
-// store is a store in containers, with its client history.
+// store is a store in containers.
 type store struct {
 	*testbed.Containers
-	t        *testing.T
-	ctx      context.Context
-	client   *redis.Client
-	recorder *history.Recorder
+	t      *testing.T
+	ctx    context.Context
+	client *redis.Client
 }
 
 // compose starts the store of docker-compose.yml, and waits until it is in sync.
-func compose(t *testing.T) *store {
+func compose(t *testing.T, overrides ...string) *store {
 	t.Helper()
 	ctx := context.Background()
-	c, err := testbed.NewContainers(ctx, "..", "ds-e2e")
+	c, err := testbed.NewContainers(ctx, "..", "ds-e2e", overrides...)
 	must(t, err)
 	t.Cleanup(func() { must(t, c.Destroy(ctx)) })
 	must(t, c.Up(ctx))
@@ -42,7 +39,7 @@ func compose(t *testing.T) *store {
 // awaitInSync waits until a started store is in sync. If the test fails, it prints the store's logs.
 func awaitInSync(t *testing.T, c *testbed.Containers) *store {
 	t.Helper()
-	s := &store{Containers: c, t: t, ctx: context.Background(), recorder: history.NewRecorder(), client: load.Client(c.Clients, 0)}
+	s := &store{Containers: c, t: t, ctx: context.Background(), client: load.PatientClient(c.Clients, 0)}
 	t.Cleanup(func() {
 		s.client.Close()
 		if t.Failed() {
@@ -55,15 +52,18 @@ func awaitInSync(t *testing.T, c *testbed.Containers) *store {
 	return s
 }
 
-// write overwrites 60 keys, enough to cover every pair of servers, and returns their placement. Every write
-// must be acknowledged.
-func (s *store) write() (placement map[string][]int) {
+// runScenario calls inject under load. Afterwards each server on its own must have the right value for all its
+// replicas.
+func (s *store) runScenario(inject func(r *robustness.Run)) {
 	s.t.Helper()
-	o := load.Options{Address: s.Clients, Databases: 1, ReadOnly: 60, MaxValue: 100}
-	must(s.t, load.Fill(o, s.recorder))
-	placement, err := s.audit().Placement(s.ctx, o.ReadOnlyKeys())
+	_, err := robustness.Scenario{
+		Store:     robustness.Services{Controller: s, Address: s.Clients, Routers: schedule.Routers[:1]},
+		Fault:     robustness.Fault{Inject: func(_ context.Context, r *robustness.Run) error { inject(r); return nil }},
+		Registers: load.Options{Workers: 4, Rate: 25, HotKeys: 20, ReadOnly: 60, Databases: 1, MaxValue: 100},
+		Traffic:   load.Traffic{Backlog: 200, Pause: 200 * time.Millisecond},
+		Logf:      s.t.Logf,
+	}.Run(s.ctx)
 	must(s.t, err)
-	return placement
 }
 
 // takeDown stops a server, and waits until the router reports it down.
@@ -78,29 +78,13 @@ func (s *store) converged() {
 	must(s.t, testbed.WaitConverged(s.ctx, s.client, time.Now(), waitTimeout))
 }
 
-func (s *store) audit() audit.Audit {
-	return audit.Audit{
-		Stack: s.Containers, Address: s.Clients, Servers: testbed.Servers, Service: schedule.Server, Routers: []string{schedule.Router},
-		Logf: s.t.Logf, Timeout: waitTimeout,
-	}
-}
-
-// verify checks that the store converges, and that each server on its own has the right value for all its
-// replicas.
-func (s *store) verify() {
-	s.t.Helper()
-	s.converged()
-	final, err := s.audit().Run(s.ctx, load.Touched(s.recorder.Operations()), s.recorder)
-	must(s.t, err)
-	for _, f := range check.Run(s.recorder.Operations(), final, check.Options{Replicas: testbed.Replicas}) {
-		s.t.Error(f)
-	}
-}
-
 // counter returns a counter from the router's /metrics.
 func (s *store) counter(name string) float64 {
 	s.t.Helper()
-	m, err := testbed.ScrapeMetrics(s.ctx, s.Ops)
-	must(s.t, err)
+	var m testbed.Metrics
+	must(s.t, testbed.Retry(s.ctx, waitTimeout, "the router has metrics", func(ctx context.Context) (err error) {
+		m, err = testbed.ScrapeMetrics(ctx, s.Ops)
+		return err
+	}))
 	return m[name]
 }

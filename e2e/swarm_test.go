@@ -21,15 +21,14 @@ import (
 // and published ports.
 var multiHostSettings = regexp.MustCompile(`, placement: \{constraints: \[[^\]]* [0-2]"\]\}|\n  ports: .*`)
 
-// A stack from deploy/swarm.yml serves on a single-node Swarm, and a node label adds a server. The test is
-// not parallel, because joining or leaving a Swarm may disconnect other containers.
+// A stack from deploy/swarm.yml serves on a single-node Swarm, and a node label adds a server.
 func TestSwarm(t *testing.T) {
 	needDocker(t)
 	docker := func(args ...string) error { return command(waitTimeout, "docker", args...) }
-	// fails if the engine is already in a Swarm
-	if docker("swarm", "init", "--advertise-addr", "127.0.0.1") == nil {
-		t.Cleanup(func() { must(t, docker("swarm", "leave", "--force")) })
-	}
+	// Joining or leaving a Swarm may disconnect other containers, so the engine joins before the parallel tests
+	// start, and leaves in TestMain. The command fails if it is in a Swarm already.
+	joinedSwarm = docker("swarm", "init", "--advertise-addr", "127.0.0.1") == nil || joinedSwarm
+	t.Parallel()
 	text, err := os.ReadFile("../deploy/swarm.yml")
 	must(t, err)
 	name, port := fmt.Sprint("ds-e2e-", os.Getpid()), testbed.FreePort()
@@ -68,9 +67,8 @@ func TestSwarm(t *testing.T) {
 // service asynchronously, and until then refuses to remove the network and volumes that they use.
 func removeStack(t *testing.T, name string) {
 	retry := func(goal, script string) {
-		must(t, testbed.Until(context.Background(), waitTimeout, goal, func(context.Context) (bool, string) {
-			err := command(waitTimeout, "sh", "-c", script, "sh", name)
-			return err == nil, fmt.Sprint(err)
+		must(t, testbed.Retry(context.Background(), waitTimeout, goal, func(context.Context) error {
+			return command(waitTimeout, "sh", "-c", script, "sh", name)
 		}))
 	}
 	retry("the stack is removed", `docker stack rm "$1"`)

@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"slices"
 	"sort"
 	"strings"
 	"text/tabwriter"
@@ -25,7 +27,7 @@ func Table(w io.Writer, scenarios []*Scenario) {
 	for _, s := range scenarios {
 		fmt.Fprintf(w, "\n%s: errors by kind: %s\n", s.Name, Kinds(s.Errors))
 		if s.Jobs > 0 {
-			fmt.Fprintf(w, "  %d jobs passed through the queue, and %d entries through the stream\n", s.Jobs, s.Entries)
+			fmt.Fprintf(w, "  %d jobs passed through the queue, and %d entries through the stream; %d transfers used WATCH\n", s.Jobs, s.Entries, s.Transfers)
 		}
 		s.latencies(w)
 		s.explain(w)
@@ -46,18 +48,9 @@ func (s *Scenario) latencies(w io.Writer) {
 		fmt.Fprintf(w, "  %-11s %7d operations, %6d failed; p50 %.1f ms, p99 %.1f ms, longest %.0f ms\n",
 			c.Name, c.Count, c.Failed, c.P50, c.P99, c.Max)
 	}
-	for _, action := range sortedKeys(s.Worst) {
+	for _, action := range slices.Sorted(maps.Keys(s.Worst)) {
 		fmt.Fprintf(w, "  longest write around %s: %.0f ms\n", action, s.Worst[action])
 	}
-}
-
-func sortedKeys(m map[string]float64) []string {
-	var keys []string
-	for key := range m {
-		keys = append(keys, key)
-	}
-	sort.Strings(keys)
-	return keys
 }
 
 // maxShown bounds the findings printed per rule. The JSON has all of them.

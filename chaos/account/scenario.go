@@ -19,8 +19,9 @@ type Scenario struct {
 	Operations   int              `json:"operations"`
 	Writes       int64            `json:"writes"`
 	Acknowledged int64            `json:"acknowledged"`
-	Jobs         int              `json:"jobs"`    // acknowledged by the workers of the queue
-	Entries      int              `json:"entries"` // acknowledged by the consumers of the stream
+	Jobs         int64            `json:"jobs"`      // acknowledged by the workers of the queue
+	Entries      int64            `json:"entries"`   // acknowledged by the consumers of the stream
+	Transfers    int64            `json:"transfers"` // committed under WATCH
 	Errors       map[string]int64 `json:"errors"`
 
 	Owed         int64 `json:"owed"`          // hints recorded
@@ -33,7 +34,7 @@ type Scenario struct {
 	Declared     int64 `json:"declared_lost"` // records that the store itself declared lost
 	RouterFull   int   `json:"router_killed_with_table_and_buffer"`
 	MemoryKilled int   `json:"killed_for_memory"`
-	Backups      int   `json:"backups"`
+	Backups      int64 `json:"backups"`
 
 	Classes []check.Class      `json:"latencies"`
 	Worst   map[string]float64 `json:"longest_write_ms"` // by kind of fault
@@ -107,7 +108,7 @@ func (s *Scenario) Stale() int { return check.Keys(s.Findings, check.Fresh) }
 // Other returns the number of keys that violate each remaining rule, summed.
 func (s *Scenario) Other() int {
 	n := 0
-	for _, rule := range []check.Rule{check.NoGhost, check.Conv, check.Live, check.PointInTime, check.Undecided} {
+	for _, rule := range []check.Rule{check.NoGhost, check.OneStep, check.Conv, check.Live, check.PointInTime, check.Undecided} {
 		n += check.Keys(s.Findings, rule)
 	}
 	return n

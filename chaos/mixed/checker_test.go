@@ -96,19 +96,6 @@ func TestProbeAccuracy(t *testing.T) {
 	}
 }
 
-func TestStarvedTimeDoesNotCount(t *testing.T) {
-	for _, c := range []struct{ elapsed, starved, want time.Duration }{
-		{tick, 0, tick},
-		{tick, tick / 2, tick / 2},
-		{tick, 3 * tick, minCredit},
-		{10 * time.Second, 0, tick}, // the whole machine was paused
-	} {
-		if got := creditTime(c.elapsed, c.starved); got != c.want {
-			t.Errorf("%+v: got %v", c, got)
-		}
-	}
-}
-
 func TestPlan(t *testing.T) {
 	for _, kinds := range [][]kind{allKinds, {wipe}, {pause, wipe}} {
 		plan, again, seen := newPlanner(7, kinds), newPlanner(7, kinds), map[kind]bool{}

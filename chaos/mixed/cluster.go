@@ -10,7 +10,6 @@ import (
 	"slices"
 	"sync"
 	"syscall"
-	"time"
 
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -77,20 +76,18 @@ func (c *cluster) close() {
 	}
 }
 
-// observe returns the store's health and the PIDs of the running processes.
-func (c *cluster) observe() (h health, pids []int) {
+// observe returns the store's health.
+func (c *cluster) observe() (h health) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i, n := range c.nodes {
-		if h.impaired[i] = n.faults > 0 || !n.Running(); n.Running() {
-			pids = append(pids, n.Pid())
-		}
+		h.impaired[i] = n.faults > 0 || !n.Running()
 	}
 	for i, faults := range c.broken {
 		h.broken[i] = faults > 0
 	}
 	h.fullDisk, h.changes = c.fullDisks > 0, c.changes
-	return h, pids
+	return h
 }
 
 // count raises a counter of faults until the returned function is called.
@@ -172,12 +169,9 @@ func (c *cluster) restartNode(ctx context.Context, n *node) error {
 	if err != nil {
 		return err
 	}
-	return testbed.Until(ctx, harnessTimeout, n.Name+" opens its volume", func(ctx context.Context) (bool, string) {
-		status, _ := fetch(ctx, n.Flag("--ops"), "/healthz")
+	return testbed.Until(ctx, testbed.WaitTimeout, n.Name+" opens its volume", func(ctx context.Context) (bool, string) {
+		status, _ := testbed.Fetch(ctx, n.Flag("--ops"), "/healthz")
 		_, err := c.findPid(n)
 		return err != nil || status != 0 && status != http.StatusAccepted, fmt.Sprint("/healthz says ", status)
 	})
 }
-
-// harnessTimeout bounds waits for which the store guarantees no time limit.
-const harnessTimeout = 2 * time.Minute

@@ -10,9 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
-	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // This file injects disk faults: slow syncs, hung syncs and full volumes.
@@ -31,13 +30,14 @@ func (r *run) delaySyncs(ctx context.Context, f fault, n *node) error {
 	}
 	defer func() { _ = strace.Process.Kill(); _ = strace.Wait() }()
 	tracer := fmt.Sprintf("TracerPid:\t%d\n", strace.Process.Pid)
-	for began := time.Now(); time.Since(began) < livenessLimit && load.Sleep(ctx, 20*time.Millisecond); {
-		if status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)); strings.Contains(string(status), tracer) {
-			r.hold(ctx, f, fmt.Sprintf("%s, %v per sync", n.Name, f.delay))
-			return nil
-		}
+	err = testbed.Until(ctx, livenessLimit, "strace attaches", func(context.Context) (bool, string) {
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+		return strings.Contains(string(status), tracer), "not traced"
+	})
+	if err == nil {
+		r.hold(ctx, f, fmt.Sprintf("%s, %v per sync", n.Name, f.delay))
 	}
-	return errors.New("strace did not attach")
+	return err
 }
 
 // fillDisk takes all the free space of a volume, as another program on the same disk would.

@@ -13,8 +13,8 @@
 //     at 100 Mbit/s
 //   - resize, backup: replicas move between three and four servers; a backup is made under transactions
 //
-// The run stops at the first violation of these rules, and otherwise ends with the checks of NOLOSS, FRESH,
-// NOGHOST and CONV.
+// The run stops at the first violation of these rules, and otherwise ends with the checks of package
+// internal/test/robustness.
 //
 //   - LIVENESS: while two healthy routers reach each other, some router answers within 5 s of the last
 //     change of faults. It also reads and writes, unless two servers are impaired. Writes are not required
@@ -27,7 +27,7 @@
 //   - MOMENT: a backup that succeeds is a point-in-time snapshot
 //
 // Time in which a process waits for a CPU does not count toward these limits, up to nine tenths of it. The
-// summary says how much time counted, and how many faults of each kind were applied or skipped. The disk
+// output says how much time counted, and how many faults of each kind were applied or skipped. The disk
 // faults need root and strace; without them they are reported as skipped. A seed repeats the faults, but
 // not the timing. Logs, and after a violation the goroutines and metrics of each process, are in
 // chaos-report/mixed.

@@ -227,10 +227,8 @@ const slowRate = 100_000_000 / 8
 // active.
 func (r *run) setBaseRate(rate int) {
 	r.baseRules = faultproxy.Rules{Rate: rate}
-	for _, p := range slices.Concat(r.PeerProxies[0][:], r.PeerProxies[1][:], r.PeerProxies[2][:], r.ServerProxies[:]) {
-		if p != nil {
-			p.Both(r.baseRules)
-		}
+	for _, p := range r.Proxies {
+		p.Both(r.baseRules)
 	}
 }
 
@@ -240,6 +238,20 @@ func runTool(name string, args ...string) error {
 		return fmt.Errorf("%s: %w: %s", name, err, strings.TrimSpace(string(out)))
 	}
 	return nil
+}
+
+// dropUnsupported leaves out the kinds of fault that this machine cannot inject, unless --faults names them.
+func (r *run) dropUnsupported() (failure error) {
+	r.kinds = slices.DeleteFunc(r.kinds, func(k kind) bool {
+		err := r.checkSupported(k)
+		if err != nil && len(r.Faults) > 0 {
+			failure = fmt.Errorf("this machine cannot inject %s: %w", k, err)
+		} else if err != nil {
+			r.tally.countFault(k, fmt.Errorf("left out: %w", err))
+		}
+		return err != nil
+	})
+	return failure
 }
 
 // checkSupported returns why this machine cannot inject a kind of fault, or nil.

@@ -11,8 +11,6 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/distributedstorage/ds/chaos/harness"
-	"github.com/distributedstorage/ds/internal/test/history"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -35,7 +33,7 @@ func main() {
 		s.Seed = 1 + uint64(time.Now().UnixNano())%1_000_000
 	}
 	s.Report = filepath.Join(s.Report, fmt.Sprint("seed-", s.Seed))
-	err = harness.Run("mixed", s.Bin, func(ctx context.Context, b testbed.Binaries, dir string) error {
+	err = testbed.WithBinaries(s.Bin, func(ctx context.Context, b testbed.Binaries, dir string) error {
 		return s.runScenario(ctx, b, dir, kinds)
 	})
 	if err != nil {
@@ -60,20 +58,9 @@ func (s *settings) runScenario(ctx context.Context, binaries testbed.Binaries, d
 	}
 	defer c.close()
 	r := &run{
-		settings: s, cluster: c, out: io.MultiWriter(log, os.Stdout), began: time.Now(), recorder: history.NewRecorder(),
+		settings: s, cluster: c, out: io.MultiWriter(log, os.Stdout), began: time.Now(), kinds: kinds,
 		tally: newTally(), watch: &watcher{cluster: c, checker: newChecker(), probeResults: map[string][2]int{}},
 	}
-	for _, k := range kinds {
-		switch err := c.checkSupported(k); {
-		case err == nil:
-			r.kinds = append(r.kinds, k)
-		case len(s.Faults) > 0:
-			return fmt.Errorf("this machine cannot inject %s: %w", k, err)
-		default:
-			r.tally.countFault(k, fmt.Errorf("left out: %w", err))
-		}
-	}
-	r.logf("seed %d, faults %v", s.Seed, r.kinds)
 	err = r.execute(ctx)
 	r.printSummary()
 	return errors.Join(err, c.SaveLogs(s.Report))

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -47,10 +46,8 @@ func (r *run) resizeStore(ctx context.Context) error {
 func (r *run) backUpUnderWrites(ctx context.Context, f fault, n *node) error {
 	r.logf("backup through %s", n.Name)
 	moving, stop := context.WithTimeout(ctx, f.lasts)
-	var mover sync.WaitGroup
-	mover.Go(func() { testbed.MoveMoney(moving, n.Flag("--clients"), int(r.movers.Add(1))) })
-	defer mover.Wait()
 	defer stop()
+	defer load.Background(moving, func(ctx context.Context) { r.bank.MoveMoney(ctx, n.Flag("--clients"), 1, time.Millisecond) })()
 	load.Sleep(ctx, f.lasts/4)
 	if err := r.backUp(ctx, n, 20*time.Second); err != nil {
 		r.logf("the backup did not complete: %v", err)
@@ -66,13 +63,13 @@ func (r *run) backUp(ctx context.Context, n *node, timeout time.Duration) error 
 		return err
 	}
 	defer os.RemoveAll(dir)
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := testbed.WithTimeout(ctx, timeout)
 	defer cancel()
 	path := filepath.Join(dir, "backup.rdb")
 	if out, err := exec.CommandContext(ctx, r.binaries.Dsctl, "--addr", n.Flag("--clients"), "backup", path).CombinedOutput(); err != nil {
 		return fmt.Errorf("%w: %.200q", err, out)
 	}
-	if err := testbed.CheckBackup(path); err != nil {
+	if err := r.bank.CheckBackup(path); err != nil {
 		r.fail(fmt.Errorf("MOMENT: a backup is not a point-in-time snapshot: %w", err))
 	}
 	r.tally.countEvent("backups checked")

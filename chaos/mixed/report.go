@@ -9,7 +9,8 @@ import (
 	"slices"
 	"sync"
 	"text/tabwriter"
-	"time"
+
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // tally counts the faults and events of a run.
@@ -18,7 +19,6 @@ type tally struct {
 	applied map[kind]int
 	skipped map[kind]map[string]int // by reason
 	notes   map[string]int
-	elapsed time.Duration // under faults
 }
 
 func newTally() *tally {
@@ -71,8 +71,6 @@ func (r *run) printSummary() {
 	j := r.watch.checker
 	fmt.Fprintf(table, "\nlongest outage with a healthy majority: PING %.1f s, GET %.1f s, MSET %.1f s\n",
 		j.worstGap[pinging].Seconds(), j.worstGap[reading].Seconds(), j.worstGap[writing].Seconds())
-	fmt.Fprintf(table, "%.0f s of %.0f s counted; in the rest a process waited for a CPU\n", j.now.Seconds(), r.tally.elapsed.Seconds())
-	fmt.Fprintf(table, "%d of %d writes acknowledged; errors: %v\n", r.recorder.Acknowledged(), r.recorder.Writes(), r.recorder.Faults())
 	for _, event := range slices.Sorted(maps.Keys(r.tally.notes)) {
 		fmt.Fprintf(table, "%s: %d\n", event, r.tally.notes[event])
 	}
@@ -86,7 +84,7 @@ func (r *run) saveEvidence() {
 		all.Go(func() {
 			var text []byte
 			for _, route := range []string{"/debug/pprof/goroutine?debug=2", "/healthz", "/readyz", "/serving", "/leads", "/metrics"} {
-				status, body := fetch(context.Background(), n.Flag("--ops"), route)
+				status, body := testbed.Fetch(context.Background(), n.Flag("--ops"), route)
 				text = fmt.Appendf(text, "==== %s: %d\n%s\n", route, status, body)
 			}
 			if err := os.WriteFile(filepath.Join(r.Report, n.Name+".state"), text, 0o644); err != nil {

@@ -7,16 +7,10 @@ import (
 	"io"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
-	"github.com/distributedstorage/ds/chaos/harness"
-	"github.com/distributedstorage/ds/internal/test/audit"
-	"github.com/distributedstorage/ds/internal/test/check"
-	"github.com/distributedstorage/ds/internal/test/history"
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
@@ -35,15 +29,12 @@ const (
 type run struct {
 	*settings
 	*cluster
-	kinds    []kind
-	out      io.Writer
-	began    time.Time
-	watch    *watcher
-	recorder *history.Recorder
-	queue    *load.Queue         // nil with binaries that have no lists
-	group    *load.ConsumerGroup // nil with binaries that have no streams
-	tally    *tally
-	movers   atomic.Int64
+	kinds []kind
+	out   io.Writer
+	began time.Time
+	watch *watcher
+	bank  *load.Bank
+	tally *tally
 
 	absent       *node  // the server for which a backlog is kept
 	voteRegained func() // ends the impairment of a wiped router
@@ -74,40 +65,28 @@ func (r *run) fail(err error) {
 	})
 }
 
-// execute starts the store, injects faults under load, and checks the final state.
+// execute starts the store and runs the scenario on it.
 func (r *run) execute(ctx context.Context) error {
 	ctx, r.abort = context.WithCancel(ctx)
 	defer r.abort()
-	clients := load.Options{
-		Address: r.Clients(), Seed: r.Seed, Workers: 6, Rate: 25, HotKeys: 100, ReadOnly: 20, Databases: 2, MaxValue: 1024,
-	}
-	if r.fail(r.prepare(ctx, clients)); r.failure != nil {
+	if r.fail(r.prepare(ctx)); r.failure != nil {
 		return r.failure
 	}
-	r.began = time.Now()
-	var background sync.WaitGroup
-	watching, stopWatching := context.WithCancel(ctx)
-	background.Go(func() { r.watch.watch(watching, r.fail) })
-	background.Go(func() { r.fail(load.Run(watching, clients, r.recorder)) })
-	if r.queue != nil {
-		background.Go(func() { r.queue.Run(watching) })
-	}
-	if r.group != nil {
-		background.Go(func() { r.group.Run(watching) })
-	}
-	r.fail(r.runRounds(ctx))
-	stopWatching()
-	background.Wait()
-	r.tally.elapsed = time.Since(r.began)
-	if r.failure == nil {
-		r.fail(errors.Join(r.checkSafety(ctx), r.watch.missing))
-	}
+	_, err := robustness.Scenario{
+		Store:           robustness.Local{Processes: r.Processes},
+		Fault:           robustness.Fault{Available: r.dropUnsupported, Inject: r.injectRounds},
+		Registers:       load.Options{Seed: r.Seed, Workers: 6, Rate: 25, HotKeys: 100, ReadOnly: 20, Databases: 2, MaxValue: 1024},
+		Traffic:         load.Traffic{Backlog: 2000, Pause: 50 * time.Millisecond},
+		MinAcknowledged: 0.1,
+		Logf:            r.logf,
+	}.Run(ctx)
+	r.fail(errors.Join(err, r.watch.missing))
 	return r.failure
 }
 
-// prepare starts the store and writes the keys that later are only read.
-func (r *run) prepare(ctx context.Context, clients load.Options) error {
-	if err := harness.Start(ctx, r.Processes, harnessTimeout); err != nil {
+// prepare starts the store, writes the keys that the watcher reads, and waits until the probes pass.
+func (r *run) prepare(ctx context.Context) error {
+	if err := r.StartInSync(ctx); err != nil {
 		return err
 	}
 	db := load.Client(r.Clients(), probeDatabase)
@@ -116,34 +95,31 @@ func (r *run) prepare(ctx context.Context, clients load.Options) error {
 	for n := range int64(probeKeys) {
 		pairs = append(pairs, probeKey(n), n)
 	}
-	err := testbed.Until(ctx, harnessTimeout, "the first keys are written", func(ctx context.Context) (bool, string) {
-		err := errors.Join(db.MSet(ctx, pairs...).Err(), r.checkRecovered(ctx), testbed.OpenAccounts(ctx, r.Router.Flag("--clients")))
-		return err == nil, fmt.Sprint(err)
+	err := testbed.Retry(ctx, testbed.WaitTimeout, "the first keys are written", func(ctx context.Context) error {
+		return errors.Join(db.MSet(ctx, pairs...).Err(), r.checkRecovered(ctx))
 	})
 	if err != nil {
 		return errors.Join(err, r.CheckRunning())
 	}
-	if err := load.Fill(clients, r.recorder); err != nil {
-		return err
+	return errors.Join(testbed.WaitConverged(ctx, db, time.Time{}, testbed.WaitTimeout), r.watch.awaitProbes(ctx))
+}
+
+// injectRounds runs the rounds under the watcher. Then the last resize must end, and a backup must succeed.
+func (r *run) injectRounds(ctx context.Context, scenario *robustness.Run) error {
+	r.bank, r.began = scenario.Bank, time.Now()
+	r.logf("seed %d, faults %v", r.Seed, r.kinds)
+	stopWatching := load.Background(ctx, func(ctx context.Context) { r.watch.watch(ctx, r.fail) })
+	r.fail(r.runRounds(ctx))
+	stopWatching()
+	db := load.Client(r.Clients(), 0)
+	defer db.Close()
+	if err := testbed.WaitRebalanced(ctx, db, 0, 4*time.Minute); err != nil {
+		return fmt.Errorf("CONV: %w", err)
 	}
-	if err := db.LLen(ctx, "jobs").Err(); !redis.HasErrorPrefix(err, "unknown command") {
-		r.queue = &load.Queue{Address: r.Clients()}
-		if err := r.queue.Fill(ctx); err != nil {
-			return err
-		}
-	} else {
-		r.logf("the store has no lists: the queue workload is skipped")
+	if err := r.backUp(ctx, r.nodes[0], testbed.WaitTimeout); err != nil {
+		return fmt.Errorf("RECOVERY: the healed store cannot be backed up: %w", err)
 	}
-	if err := db.XLen(ctx, "events").Err(); !redis.HasErrorPrefix(err, "unknown command") {
-		r.group = &load.ConsumerGroup{Address: r.Clients()}
-		if err := r.group.Fill(ctx); err != nil {
-			return err
-		}
-	}
-	if err := testbed.WaitConverged(ctx, db, time.Time{}, harnessTimeout); err != nil {
-		return err
-	}
-	return r.watch.awaitProbes(ctx)
+	return nil
 }
 
 func (r *run) runRounds(ctx context.Context) error {
@@ -216,20 +192,10 @@ func (r *run) await(ctx context.Context, goal string, attempt func(context.Conte
 	if r.voteRegained != nil {
 		allowed = refillLimit
 	}
-	for began := r.watch.now(); ; {
-		if err := r.restartExited(ctx); err != nil {
-			return err
-		}
-		err := attempt(ctx)
-		switch {
-		case err == nil:
-			return nil
-		case !load.Sleep(ctx, 200*time.Millisecond):
-			return ctx.Err()
-		case r.watch.now()-began > allowed:
-			return fmt.Errorf("%s: not within %v: %v", goal, allowed, err)
-		}
-	}
+	return testbed.Retry(ctx, allowed, goal, func(context.Context) error {
+		r.fail(r.restartExited(ctx))
+		return attempt(ctx)
+	})
 }
 
 // restartExited starts processes that have exited for lack of disk space or descriptors. Any other exit
@@ -249,60 +215,4 @@ func (r *run) restartExited(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// checkSafety lets the store converge, stops it, and compares the history of the clients with the disks.
-func (r *run) checkSafety(ctx context.Context) error {
-	r.logf("waiting for convergence")
-	db := load.Client(r.Clients(), 0)
-	defer db.Close()
-	if err := testbed.WaitRebalanced(ctx, db, 0, 2*harnessTimeout); err != nil {
-		return fmt.Errorf("CONV: %w", err)
-	}
-	if err := testbed.WaitConverged(ctx, db, time.Now(), time.Minute); err != nil {
-		return fmt.Errorf("CONV: %w", err)
-	}
-	if err := r.backUp(ctx, r.nodes[0], harnessTimeout); err != nil {
-		return fmt.Errorf("RECOVERY: the healed store cannot be backed up: %w", err)
-	}
-	keys := load.Touched(r.recorder.Operations())
-	err := testbed.Until(ctx, harnessTimeout, "every key is read", func(context.Context) (bool, string) {
-		err := audit.Reads(ctx, r.Clients(), keys, r.recorder)
-		return err == nil, fmt.Sprint(err)
-	})
-	if err = errors.Join(err, r.checkQueue(ctx), r.Stop()); err != nil {
-		return err
-	}
-	final, err := r.Contents(keys)
-	if err != nil {
-		return fmt.Errorf("CONV: %w", err)
-	}
-	operations := r.recorder.Operations()
-	r.logf("checking %d operations on %d keys", len(operations), len(final))
-	findings := check.Run(operations, final, check.Options{Replicas: testbed.Replicas})
-	for _, f := range findings[:min(len(findings), 10)] {
-		err = errors.Join(err, errors.New(f.String()))
-	}
-	if acknowledged, tried := r.recorder.Acknowledged(), r.recorder.Writes(); acknowledged*10 < tried {
-		err = errors.Join(err, fmt.Errorf("INCONCLUSIVE: only %d of %d writes were acknowledged", acknowledged, tried))
-	}
-	return err
-}
-
-// checkQueue checks that the queue workload has lost and doubled no job, and the stream no entry.
-func (r *run) checkQueue(ctx context.Context) error {
-	if r.queue == nil {
-		return nil
-	}
-	done, findings, err := r.queue.Check(ctx)
-	r.logf("%d jobs passed through the queue", done)
-	if r.group != nil {
-		done, more, streamErr := r.group.Check(ctx)
-		r.logf("%d entries passed through the stream", done)
-		findings, err = append(findings, more...), errors.Join(err, streamErr)
-	}
-	for _, f := range findings[:min(len(findings), 10)] {
-		err = errors.Join(err, errors.New(f.String()))
-	}
-	return err
 }

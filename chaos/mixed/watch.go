@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"os"
 	"os/exec"
 	"sync"
 	"sync/atomic"
@@ -23,7 +21,7 @@ const (
 	probeKeys    = 128
 	requestEvery = 250 * time.Millisecond
 	probeEvery   = 500 * time.Millisecond
-	probeTimeout = 2 * time.Second
+	tick         = testbed.ClockPoll
 )
 
 // watcher feeds the checker with clock ticks, requests through each router, and probe results.
@@ -64,25 +62,14 @@ func (w *watcher) watch(ctx context.Context, fail func(error)) {
 			all.Go(func() { w.pollProbe(ctx, probe{router, name}) })
 		}
 	}
-	queues := runQueues{}
-	for last := time.Now(); load.Sleep(ctx, tick-time.Since(last)); {
-		h, pids := w.cluster.observe()
-		elapsed := time.Since(last)
-		last = time.Now()
-		credit := creditTime(elapsed, queues.measureWorst(append(pids, os.Getpid())))
+	for began := testbed.Now(); load.Sleep(ctx, tick); {
+		h, now := w.cluster.observe(), testbed.Now()-began
 		w.mu.Lock()
-		w.checker.advance(credit, h)
+		w.checker.advance(now-w.checker.now, h)
 		violation := w.checker.violation
 		w.mu.Unlock()
 		fail(violation)
 	}
-}
-
-// now reads the checker's clock.
-func (w *watcher) now() time.Duration {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.checker.now
 }
 
 func (w *watcher) inOutage() bool {
@@ -148,12 +135,12 @@ func (w *watcher) pollProbe(ctx context.Context, p probe) {
 func (w *watcher) awaitProbes(ctx context.Context) error {
 	for _, name := range probeNames {
 		if name != statusProbe {
-			if status, _ := fetch(ctx, w.cluster.Router.Flag("--ops"), name); status == http.StatusNotFound {
+			if status, _ := testbed.Fetch(ctx, w.cluster.Router.Flag("--ops"), name); status == http.StatusNotFound {
 				w.missing = errors.Join(w.missing, fmt.Errorf("INCONCLUSIVE: the routers have no route %s", name))
 				continue
 			}
 		}
-		err := testbed.Until(ctx, harnessTimeout, name+" passes on a healthy store", func(ctx context.Context) (bool, string) {
+		err := testbed.Until(ctx, testbed.WaitTimeout, name+" passes on a healthy store", func(ctx context.Context) (bool, string) {
 			for router := range routers {
 				if w.runProbe(ctx, probe{router, name}) {
 					return true, ""
@@ -171,28 +158,11 @@ func (w *watcher) awaitProbes(ctx context.Context) error {
 func (w *watcher) runProbe(ctx context.Context, p probe) (fine bool) {
 	n := w.cluster.nodes[p.router]
 	if p.name != statusProbe {
-		status, _ := fetch(ctx, n.Flag("--ops"), p.name)
+		status, _ := testbed.Fetch(ctx, n.Flag("--ops"), p.name)
 		return status == http.StatusOK
 	}
 	ctx, cancel := context.WithTimeout(ctx, livenessLimit)
 	defer cancel()
 	dsctl := exec.CommandContext(ctx, w.cluster.binaries.Dsctl, "--addr", n.Flag("--clients"), "status", "--ops", n.Flag("--ops"))
 	return dsctl.Run() == nil
-}
-
-var probeClient = http.Client{Timeout: probeTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
-
-// fetch returns the HTTP status and body of an ops route. The status is 0 if there is no response.
-func fetch(ctx context.Context, address, route string) (status int, body []byte) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+route, nil)
-	if err != nil {
-		return 0, nil
-	}
-	response, err := probeClient.Do(request)
-	if err != nil {
-		return 0, []byte(err.Error())
-	}
-	defer response.Body.Close()
-	body, _ = io.ReadAll(response.Body)
-	return response.StatusCode, body
 }

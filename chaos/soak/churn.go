@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 const (
@@ -26,7 +27,7 @@ type churn struct {
 	turnover    time.Duration
 	began       time.Time
 	ledger      ledger
-	killedAt    atomic.Pointer[time.Time]
+	killedAt    atomic.Pointer[time.Duration] // on the clock of testbed.Now
 	renewals    atomic.Int64
 	refused     finding // pipelines that failed without an excuse
 }
@@ -58,7 +59,7 @@ func (f *finding) asError(what string) error {
 
 // start starts the clients. stopLoad ends them.
 func (c *churn) start(ctx context.Context) {
-	c.began, c.tally.lastServed, c.ledger.written = time.Now(), time.Now(), sumSizes(c.slots)
+	c.began, c.tally.lastServed, c.ledger.written = time.Now(), testbed.Now(), sumSizes(c.slots)
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	for n := range clients {
@@ -75,12 +76,12 @@ func (c *churn) countDue() int {
 // killedWithin reports whether the host was killed within the given time.
 func (c *churn) killedWithin(d time.Duration) bool {
 	at := c.killedAt.Load()
-	return at != nil && time.Since(*at) < d
+	return at != nil && testbed.Now()-*at < d
 }
 
 // runClient renews the slots whose number leaves the given remainder, as they fall due.
 func (c *churn) runClient(ctx context.Context, remainder int) {
-	db := c.connect()
+	db := load.PatientClient(c.Clients(), 0)
 	defer db.Close()
 	for next, round := remainder, 0; ctx.Err() == nil; {
 		var batch []*slot

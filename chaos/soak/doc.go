@@ -1,6 +1,7 @@
 // Command soak detects resource leaks and latency that grows over time. It needs Linux.
 //
 // "make soak" runs four phases (PHASES=), each on new stores. Without --phases the command runs only the first.
+// The first two inject faults, so they also run the workloads and checks of internal/test/robustness, slowly.
 //
 // # steady
 //

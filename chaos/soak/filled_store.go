@@ -61,7 +61,7 @@ func (s *settings) withFilledStore(ctx context.Context, b testbed.Binaries, dir,
 		return st.nameError(err)
 	}
 	st.limit = deployedMemory
-	f := &filledStore{store: st, db: st.connect(), slots: slots}
+	f := &filledStore{store: st, db: load.PatientClient(st.Clients(), 0), slots: slots}
 	defer f.db.Close()
 	if len(slots) > 0 {
 		if err := f.fill(ctx); err != nil {
@@ -71,12 +71,6 @@ func (s *settings) withFilledStore(ctx context.Context, b testbed.Binaries, dir,
 	return use(f)
 }
 
-// connect returns a client of any router that is up. It waits long for replies, so that a request is not
-// repeated while the store may still run it.
-func (s *store) connect() *redis.Client {
-	return load.Client(s.Clients(), 0).WithTimeout(waitTimeout)
-}
-
 // forEachBatch passes the slots to several clients, a pipeline's worth at a time.
 func (f *filledStore) forEachBatch(ctx context.Context, slots []slot, do func(redis.Pipeliner, []slot) error) error {
 	all, ctx := errgroup.WithContext(ctx)
@@ -84,7 +78,7 @@ func (f *filledStore) forEachBatch(ctx context.Context, slots []slot, do func(re
 	batches := slices.Collect(slices.Chunk(slots, pipelineSlots))
 	for range clients {
 		all.Go(func() error {
-			db := f.connect()
+			db := load.PatientClient(f.Clients(), 0)
 			defer db.Close()
 			for i := next.Add(1) - 1; i < int64(len(batches)) && ctx.Err() == nil; i = next.Add(1) - 1 {
 				if err := do(db.Pipeline(), batches[i]); err != nil {
@@ -147,7 +141,7 @@ func (f *filledStore) queryMemory(ctx context.Context) (used, evicted int, err e
 
 // scrapeLeader returns a metric of the leader.
 func (f *filledStore) scrapeLeader(ctx context.Context, name string) (float64, error) {
-	leader, err := f.waitForLeader(ctx)
+	leader, err := f.WaitForLeader(ctx)
 	if err != nil {
 		return 0, err
 	}

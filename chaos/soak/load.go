@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 const (
@@ -31,7 +32,7 @@ type tally struct {
 	mu             sync.Mutex
 	latencies      []float64 // in milliseconds, since the last takeP99
 	served, failed int
-	lastServed     time.Time
+	lastServed     time.Duration // on the clock of testbed.Now
 	lastError      error
 }
 
@@ -42,8 +43,8 @@ func (t *tally) record(began time.Time, err error) {
 		t.failed, t.lastError = t.failed+1, err
 		return
 	}
-	t.served, t.lastServed = t.served+1, time.Now()
 	t.latencies = append(t.latencies, time.Since(began).Seconds()*1000)
+	t.served, t.lastServed = t.served+1, testbed.Now()
 }
 
 // takeP99 returns the p99 of the commands served since the last call, and whether there were any.
@@ -59,7 +60,7 @@ func (t *tally) takeP99() (float64, bool) {
 func (t *tally) checkServing(limit time.Duration) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if time.Since(t.lastServed) > limit {
+	if testbed.Now()-t.lastServed > limit {
 		return fmt.Errorf("no command was served for %v; the last error: %v", limit, t.lastError)
 	}
 	return nil

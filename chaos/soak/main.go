@@ -6,13 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/alecthomas/kong"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/distributedstorage/ds/chaos/harness"
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -59,7 +60,7 @@ func (s *settings) Validate() error {
 func main() {
 	var s settings
 	kong.Parse(&s, kong.Name("soak"), kong.Description("Fails if the resource use or latency of a store under steady load keeps growing."))
-	if err := harness.Run("soak", s.Bin, s.run); err != nil {
+	if err := testbed.WithBinaries(s.Bin, s.run); err != nil {
 		fmt.Printf("\nFAILED: %v\n", err)
 		os.Exit(1)
 	}
@@ -101,22 +102,29 @@ func (s *settings) runSteady(ctx context.Context, binaries testbed.Binaries, dir
 	}
 	fmt.Printf("soaking for %v; figures are routers+servers; samples and logs go to %s\n", s.Duration, s.Report)
 	all, soaking := errgroup.WithContext(ctx)
+	var comparing sync.Mutex // one control runs at a time; it also guards trends
+	var trends error
 	for _, st := range stores {
-		all.Go(func() error { return st.nameError(s.soak(soaking, st)) })
-	}
-	if err := all.Wait(); err != nil {
-		return err
-	}
-	for _, st := range stores {
-		aged, fresh, controlErr := s.measureControl(ctx, st, binaries, dir)
-		if controlErr != nil {
-			return errors.Join(err, st.nameError(controlErr))
+		inject := func(ctx context.Context, r *robustness.Run) error {
+			if err := s.soak(ctx, st); err != nil {
+				return err
+			}
+			r.StopLoad() // the control does not have it
+			comparing.Lock()
+			defer comparing.Unlock()
+			aged, fresh, err := s.measureControl(ctx, st, binaries, dir)
+			if err != nil {
+				return err
+			}
+			for _, failure := range st.checkTrends(os.Stdout, s.Duration, aged, fresh) {
+				trends = errors.Join(trends, st.nameError(errors.New(failure)))
+			}
+			return nil
 		}
-		for _, failure := range st.checkTrends(os.Stdout, s.Duration, aged, fresh) {
-			err = errors.Join(err, st.nameError(errors.New(failure)))
-		}
+		all.Go(func() error { return st.nameError(st.runScenario(soaking, time.Second, inject)) })
 	}
-	return err
+	err = all.Wait()
+	return errors.Join(err, trends)
 }
 
 func (s *store) nameError(err error) error {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -34,13 +35,16 @@ func (s *settings) runSessions(ctx context.Context, b testbed.Binaries, dir stri
 	return s.withFilledStore(ctx, b, dir, "sessions", 3, drawSlots(s.Collections, 1), func(f *filledStore) error {
 		r := &sessionRun{churn: churn{filledStore: f, collections: s.Collections, turnover: s.Turnover}}
 		fmt.Printf("replacing each collection every %v for %v; maxmemory is %.1f MiB\n", s.Turnover, s.Sessions, toMiB(2*f.baseline))
-		r.start(ctx)
-		if err := r.watch(ctx, s.Sessions, s.Outage); err != nil {
-			return errors.Join(err, r.checkFindings())
-		}
-		due := r.countDue()
-		r.stopLoad()
-		return errors.Join(r.checkLoad(due), r.checkFindings(), r.checkFlat(s.Sessions), r.checkContents(ctx))
+		pause := max(time.Second, 4*s.Sessions/time.Duration(s.Collections)) // the stream adds 1 % to the data
+		return f.runScenario(ctx, pause, func(ctx context.Context, _ *robustness.Run) error {
+			r.start(ctx)
+			if err := r.watch(ctx, s.Sessions, s.Outage); err != nil {
+				return errors.Join(err, r.checkFindings())
+			}
+			due := r.countDue()
+			r.stopLoad()
+			return errors.Join(r.checkLoad(due), r.checkFindings(), r.checkFlat(s.Sessions), r.checkContents(ctx))
+		})
 	})
 }
 
@@ -65,7 +69,7 @@ func (r *sessionRun) watch(ctx context.Context, duration, outage time.Duration) 
 		switch {
 		case r.killedAt.Load() == nil && at >= duration/10:
 			err = r.killHost(ctx)
-		case r.killed != nil && !r.killedWithin(outage):
+		case r.killed != nil && at >= duration/10+outage:
 			err = r.restartHost()
 		case r.killed == nil && at >= duration:
 			return testbed.WaitInSync(ctx, r.db, testbed.Servers, waitTimeout)
@@ -110,16 +114,16 @@ func (r *sessionRun) observeMemory(ctx context.Context) {
 
 // killHost kills the leader, and the server of the same number.
 func (r *sessionRun) killHost(ctx context.Context) error {
-	leader, err := r.waitForLeader(ctx)
+	leader, err := r.WaitForLeader(ctx)
 	if err != nil {
 		return err
 	}
-	now := time.Now()
+	now := testbed.Now()
 	r.killedAt.Store(&now)
 	r.killed = []*testbed.Program{leader, r.Servers[slices.Index(r.Routers, leader)]}
 	for _, p := range r.killed {
 		p.Kill()
-		fmt.Printf("%5.0f s  killed %s\n", now.Sub(r.began).Seconds(), p.Name)
+		fmt.Printf("%5.0f s  killed %s\n", time.Since(r.began).Seconds(), p.Name)
 	}
 	r.outageGarbage = -r.balance.garbage
 	return nil

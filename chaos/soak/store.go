@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -64,7 +65,7 @@ func startStore(ctx context.Context, b testbed.Binaries, dir string, routers, ra
 		s.close()
 		return nil, s.nameError(err)
 	}
-	s.tally.lastServed = time.Now()
+	s.tally.lastServed = testbed.Now()
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	for n := range clients {
@@ -73,6 +74,20 @@ func startStore(ctx context.Context, b testbed.Binaries, dir string, routers, ra
 	}
 	s.stopLoad = func() { cancel(); running.Wait() }
 	return s, nil
+}
+
+// runScenario calls inject beside the checked workloads, and stops the store. The workloads are slow, so that
+// their growing data stays far below the tolerances.
+func (s *store) runScenario(ctx context.Context, pause time.Duration, inject func(context.Context, *robustness.Run) error) error {
+	_, err := robustness.Scenario{
+		Store:     robustness.Local{Processes: s.Processes},
+		Fault:     robustness.Fault{Inject: inject},
+		Registers: load.Options{Workers: 2, Rate: 1, HotKeys: 5, Databases: 1, MaxValue: 16},
+		Traffic:   load.Traffic{Backlog: 100, Pause: pause},
+		Heal:      longWait,
+		Logf:      func(format string, args ...any) { fmt.Printf(s.name+": "+format+"\n", args...) },
+	}.Run(ctx)
+	return err
 }
 
 func (s *store) close() {
@@ -151,30 +166,14 @@ func (s *store) failOver(ctx context.Context) error {
 	if len(s.Routers) == 1 {
 		return pauseProgram(ctx, s.Servers[s.failovers%len(s.Servers)])
 	}
-	old, err := s.waitForLeader(ctx)
+	old, err := s.WaitForLeader(ctx)
 	if err != nil {
 		return err
 	}
 	if s.failovers%2 == 0 {
 		return pauseProgram(ctx, old)
 	}
-	next := (slices.Index(s.Routers, old) + 1) % len(s.Routers)
-	return testbed.Until(ctx, waitTimeout, "the leader hands over", func(ctx context.Context) (bool, string) {
-		if s.Leader() == s.Routers[next] {
-			return true, ""
-		}
-		db := load.Client(old.Flag("--clients"), 0)
-		defer db.Close()
-		return false, fmt.Sprint(db.Do(ctx, "DS", "LEAD", next).Result())
-	})
-}
-
-func (s *store) waitForLeader(ctx context.Context) (leader *testbed.Program, err error) {
-	err = testbed.Until(ctx, waitTimeout, "a router leads", func(context.Context) (bool, string) {
-		leader = s.Leader()
-		return leader != nil, "no leader"
-	})
-	return leader, err
+	return s.MoveLead(ctx, (slices.Index(s.Routers, old)+1)%len(s.Routers))
 }
 
 func pauseProgram(ctx context.Context, p *testbed.Program) error {

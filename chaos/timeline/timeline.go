@@ -25,10 +25,7 @@ type Sample struct {
 	Late     int64 `json:"late"`
 }
 
-// Span is a time interval.
-type Span struct{ From, To int64 }
-
-// Timeline collects outages, samples and stalls. It is safe for concurrent use.
+// Timeline collects outages and samples. It is safe for concurrent use.
 type Timeline struct {
 	now func() int64
 
@@ -37,7 +34,6 @@ type Timeline struct {
 		open    map[string]*Band
 		bands   []Band
 		samples []Sample
-		stalls  []Span
 	}
 }
 
@@ -92,13 +88,6 @@ func (t *Timeline) Add(s Sample, inSync []string) {
 	}
 }
 
-// Stall records a machine stall of length d that has just ended.
-func (t *Timeline) Stall(d time.Duration) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.mu.stalls = append(t.mu.stalls, Span{t.now() - int64(d), t.now()})
-}
-
 // End ends all open outages.
 func (t *Timeline) End() {
 	t.mu.Lock()
@@ -134,11 +123,4 @@ func (t *Timeline) Samples() []Sample {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return append([]Sample(nil), t.mu.samples...)
-}
-
-// Stalls returns the machine stalls in order.
-func (t *Timeline) Stalls() []Span {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return append([]Span(nil), t.mu.stalls...)
 }

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"sync"
 	"testing"
 	"time"
 
@@ -19,7 +18,7 @@ import (
 	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
-	"github.com/distributedstorage/ds/internal/test/testbed"
+	"github.com/distributedstorage/ds/internal/test/load"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -81,14 +80,11 @@ func TestPointInTime(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(8)) // gives the router two event loops
 	c := embedtest.New(t, embed.RouterConfig{})
 	addr := c.Router().ClientsAddr()
-	if err := testbed.OpenAccounts(t.Context(), addr); err != nil {
+	var bank load.Bank
+	if err := bank.Prepare(t.Context(), addr); err != nil {
 		t.Fatal(err)
 	}
-	ctx, stop := context.WithCancel(t.Context())
-	var clients sync.WaitGroup
-	for seed := range 8 {
-		clients.Go(func() { testbed.MoveMoney(ctx, addr, seed) })
-	}
+	stop := load.Background(t.Context(), func(ctx context.Context) { bank.MoveMoney(ctx, addr, 8, time.Microsecond) })
 	path := filepath.Join(t.TempDir(), "b.rdb")
 	for range 3 {
 		res, err := transfer.Backup(t.Context(), addressOf(c), path, quiet())
@@ -96,13 +92,12 @@ func TestPointInTime(t *testing.T) {
 			t.Error(err)
 			break
 		}
-		if err := testbed.CheckBackup(path); err != nil {
+		if err := bank.CheckBackup(path); err != nil {
 			t.Error(err)
 		}
 		t.Logf("%d keys, held for %v", res.Keys, res.Held)
 	}
 	stop()
-	clients.Wait()
 
 	theirs, _ := startRedis(t, "--dir", filepath.Dir(path), "--dbfilename", "b.rdb")
 	file := readBackup(t, path)

@@ -8,11 +8,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/test/audit"
 	"github.com/distributedstorage/ds/internal/test/bench/load"
-	"github.com/distributedstorage/ds/internal/test/check"
-	"github.com/distributedstorage/ds/internal/test/history"
 	judged "github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -30,7 +28,7 @@ var resizeSteps = []resizeStep{
 }
 
 // measureResize runs the resizeSteps. Timed clients send 5,000 commands per second, half of them writes,
-// and any error aborts the benchmark. Other clients record a history for package check.
+// and any error aborts the benchmark. The workloads of package robustness run beside them.
 func measureResize(ctx context.Context, s *faultRig) error {
 	for _, p := range s.Servers { // bypass the proxy, which would be the bottleneck with ten links
 		p.SetFlag("--router", s.Router.Flag("--servers"))
@@ -43,27 +41,28 @@ func measureResize(ctx context.Context, s *faultRig) error {
 	if _, err := load.Run(all); err != nil {
 		return err
 	}
-	working, stop := context.WithCancel(ctx)
-	defer stop()
-	recorder, ended := history.NewRecorder(), make(chan error, 1)
-	go func() {
-		ended <- judged.Run(working, judged.Options{Address: s.Direct, Workers: 4, Rate: 50, HotKeys: 200, Databases: 1, MaxValue: s.value}, recorder)
-	}()
 	timed := all
 	timed.Command, timed.Connections, timed.Depth, timed.Rate = "MIX", 50, 2, 2500
-	for _, to := range resizeSteps {
-		if err := s.resize(ctx, timed, to); err != nil {
-			return err
-		}
-	}
-	stop()
 	all.Command = "GET"
-	_, err := load.Run(all)
-	if err := errors.Join(err, <-ended); err != nil {
-		return err
+	_, err := robustness.Scenario{
+		Store:     robustness.Local{Processes: s.Processes},
+		Registers: judged.Options{Workers: 4, Rate: 50, HotKeys: 200, Databases: 1, MaxValue: s.value},
+		Traffic:   judged.Traffic{Backlog: 2000, Pause: 250 * time.Millisecond},
+		Logf:      func(format string, args ...any) { fmt.Printf(format+"\n", args...) },
+		Fault: robustness.Fault{Inject: func(ctx context.Context, _ *robustness.Run) error {
+			for _, to := range resizeSteps {
+				if err := s.resize(ctx, timed, to); err != nil {
+					return err
+				}
+			}
+			_, err := load.Run(all)
+			return err
+		}},
+	}.Run(ctx)
+	if err == nil {
+		fmt.Printf("all %d keys are present; no lost writes, no stale reads\n", s.keys)
 	}
-	fmt.Printf("all %d keys are present\n", s.keys)
-	return s.checkHistory(ctx, recorder)
+	return err
 }
 
 func (s *faultRig) resize(ctx context.Context, p load.Plan, to resizeStep) error {
@@ -95,22 +94,4 @@ func (s *faultRig) resize(ctx context.Context, p load.Plan, to resizeStep) error
 		fmt.Printf("%d replicas moved in %.1f s, %d planned\n", end.Done, time.Since(began).Seconds(), planned.Left)
 		return err
 	})
-}
-
-// checkHistory stops the store, and checks the history against its disks.
-func (s *faultRig) checkHistory(ctx context.Context, recorder *history.Recorder) error {
-	keys := judged.Touched(recorder.Operations())
-	if err := errors.Join(testbed.WaitConverged(ctx, s.admin, time.Now(), time.Minute), audit.Reads(ctx, s.Direct, keys, recorder), s.Stop()); err != nil {
-		return err
-	}
-	final, err := s.Contents(keys)
-	if err != nil {
-		return err
-	}
-	ops := recorder.Operations()
-	if found := check.Run(ops, final, check.Options{Replicas: testbed.Replicas}); len(found) > 0 {
-		return fmt.Errorf("%d violations; the first: %v", len(found), found[0])
-	}
-	fmt.Printf("%d operations: no lost writes, no stale reads; errors: %v\n", len(ops), recorder.Faults())
-	return nil
 }

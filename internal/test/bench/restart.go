@@ -17,14 +17,10 @@ import (
 // measureRestarts measures the effect of graceful restarts on go-redis clients with default settings, at
 // 300 requests per second.
 func measureRestarts(ctx context.Context, s *faultRig) error {
-	working, stop := context.WithCancel(ctx)
+	recorder := history.NewRecorder()
+	o := load.Options{Address: s.Direct, Workers: 10, Rate: 30, HotKeys: loadKeys, Databases: 1, MaxValue: s.value, Retry: true}
+	stop := load.Background(ctx, func(ctx context.Context) { load.Run(ctx, o, recorder) })
 	defer stop()
-	recorder, ended := history.NewRecorder(), make(chan error, 1)
-	go func() {
-		ended <- load.Run(working, load.Options{
-			Address: s.Direct, Workers: 10, Rate: 30, HotKeys: loadKeys, Databases: 1, MaxValue: s.value, Retry: true,
-		}, recorder)
-	}()
 	moments := []int64{recorder.Now()}
 	next := func() { moments = append(moments, recorder.Now()) }
 	if err := sleep(ctx, 2*time.Second); err != nil {
@@ -43,9 +39,6 @@ func measureRestarts(ctx context.Context, s *faultRig) error {
 	}
 	next()
 	stop()
-	if err := <-ended; err != nil {
-		return err
-	}
 	ops := recorder.Operations()
 	for i, label := range []string{
 		"undisturbed", "rolling server restart", fmt.Sprint("router restart, port closed for ", (open - closed).Round(time.Millisecond)),

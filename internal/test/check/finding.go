@@ -13,6 +13,7 @@ const (
 	NoLoss      Rule = "NOLOSS"
 	Fresh       Rule = "FRESH"
 	NoGhost     Rule = "NOGHOST"
+	OneStep     Rule = "ONESTEP" // a transaction is atomic and isolated
 	Conv        Rule = "CONV"
 	Live        Rule = "LIVE"
 	PointInTime Rule = "MOMENT" // a backup is a point-in-time snapshot of all keys

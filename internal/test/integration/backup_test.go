@@ -1,16 +1,14 @@
 package integration
 
 import (
-	"context"
 	"path/filepath"
-	"sync"
 	"testing"
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/test/difftest"
-	"github.com/distributedstorage/ds/internal/test/testbed"
+	"github.com/distributedstorage/ds/internal/test/robustness"
 )
 
 // quietTransfer runs a backup or a restore at full speed and without output.
@@ -20,52 +18,29 @@ var quietTransfer = transfer.Options{Fast: true, Progress: func(int64, int64) {}
 // completed backup must be a point-in-time snapshot.
 func TestBackupsWhileAllAreKilled(t *testing.T) {
 	difftest.Need(t, "redis-check-rdb", "redis-tools")
-	runScenario(t, func(s *scenario) {
-		must(t, testbed.OpenAccounts(s.ctx, s.Clients()))
-		ctx, stop := context.WithCancel(s.ctx)
-		defer stop()
-		var clients sync.WaitGroup
-		for seed := range 4 {
-			clients.Go(func() { testbed.MoveMoney(ctx, s.Clients(), seed) })
-		}
-		path, made := filepath.Join(t.TempDir(), "b.rdb"), make(chan struct{})
-		clients.Go(func() {
-			defer close(made)
-			for ctx.Err() == nil {
-				_, err := transfer.Backup(ctx, transfer.Address{Host: s.Clients()}, path, transfer.Options{Progress: func(int64, int64) {}, Note: func(string) {}})
-				if err != nil {
-					t.Log(err)
-					continue
-				}
-				if err := testbed.CheckBackup(path); err != nil {
-					t.Error(err)
-				}
-				select {
-				case made <- struct{}{}:
-				case <-ctx.Done():
-				}
+	t.Parallel()
+	s, path := startStore(t, binaries, 1), filepath.Join(t.TempDir(), "b.rdb")
+	s.underLoad(robustness.Scenario{BackupPath: path}, func(s *scenario) {
+		// The second backup begins after the call.
+		awaitBackup := func() { must(t, robustness.AwaitProgress(s.ctx, 2, s.run.Backups)) }
+		repeat(t, 1, func() {
+			for i, p := range s.Servers {
+				p.Kill()
+				awaitBackup()
+				s.start(i)
+				s.awaitInSync()
 			}
+			s.Router.Kill()
+			s.startRouter()
+			awaitBackup()
 		})
-		for i := range s.Servers {
-			s.Servers[i].Kill()
-			<-made
-			<-made // this backup began after the kill
-			s.start(i)
-			s.awaitInSync()
-		}
-		s.Router.Kill()
-		s.startRouter()
-		<-made
-		<-made
-		stop()
-		clients.Wait()
-
-		five := embedtest.New(t, embed.RouterConfig{NumberOfServers: 5})
-		to := transfer.Address{Host: five.Router().ClientsAddr()}
-		_, err := transfer.Restore(s.ctx, to, path, false, quietTransfer)
-		must(t, err)
-		_, err = transfer.Backup(s.ctx, to, path, quietTransfer)
-		must(t, err)
-		must(t, testbed.CheckBackup(path))
 	})
+
+	five := embedtest.New(t, embed.RouterConfig{NumberOfServers: 5})
+	to := transfer.Address{Host: five.Router().ClientsAddr()}
+	_, err := transfer.Restore(s.ctx, to, path, false, quietTransfer)
+	must(t, err)
+	_, err = transfer.Backup(s.ctx, to, path, quietTransfer)
+	must(t, err)
+	must(t, s.run.Bank.CheckBackup(path))
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
+	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -25,8 +26,8 @@ const (
 // arrival. A leadership transfer closes their connections. The test is not parallel, because an
 // overloaded machine could cause an election, which would close them too.
 func TestThousandBlockedWorkers(t *testing.T) {
-	runOn(t, startSerialGroup(t), func(s *scenario) {
-		s.stopLoad()
+	startStore(t, binaries, 3).underLoad(robustness.Scenario{}, func(s *scenario) {
+		s.run.StopLoad()
 		leader := s.leader()
 		number := slices.Index(s.Routers, leader)
 		address := strings.Split(s.Clients(), ",")[number]
@@ -82,19 +83,13 @@ func (s *scenario) blockWorkers(address string) (workers []net.Conn) {
 	return workers
 }
 
-// awaitBlocked waits until count clients are blocked. It polls without a pause, unlike scenario.until,
-// because it is called for every worker.
+// awaitBlocked waits until count clients are blocked.
 func (s *scenario) awaitBlocked(count int) {
 	s.Helper()
-	for deadline := time.Now().Add(waitTimeout); ; {
-		info := s.client.Info(s.ctx, "clients")
-		if strings.Contains(info.Val(), fmt.Sprintf("\nblocked_clients:%d\r", count)) {
-			return
-		}
-		if time.Now().After(deadline) {
-			s.Fatalf("want %d blocked clients: %v", count, info)
-		}
-	}
+	s.until(fmt.Sprint(count, " clients are blocked"), func(ctx context.Context) (bool, string) {
+		info := s.client.Info(ctx, "clients")
+		return strings.Contains(info.Val(), fmt.Sprintf("\nblocked_clients:%d\r", count)), info.String()
+	})
 }
 
 // serveWorkers pushes one numbered job for each worker, and checks that each gets the job with its number.

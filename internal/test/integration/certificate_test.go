@@ -5,9 +5,7 @@ import (
 	"crypto/ed25519"
 	"crypto/x509"
 	"encoding/pem"
-	"io"
 	"math/big"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -40,20 +38,14 @@ func TestExpiredCertificateIsReported(t *testing.T) {
 	file := writeExpiredCertificate(t)
 	flags := []string{"--tls-port", "127.0.0.1:0", "--tls-cert-file", file, "--tls-key-file", file}
 	for _, routers := range []int{1, 3} {
-		store, err := testbed.New(testbed.Config{Binaries: binaries, Dir: t.TempDir(), Routers: routers, Flags: flags})
-		must(t, err)
-		defer store.Close()
-		store.Servers = nil
-		s := &scenario{T: t, Processes: store, ctx: t.Context()}
+		s := defineStore(t, testbed.Config{Routers: routers, Flags: flags})
+		s.Servers = nil
 		must(t, s.Start(s.ctx))
 		for _, p := range s.Routers {
 			s.awaitLog(p, "expired on")
 			ops := p.Flag("--ops")
 			for route, want := range map[string]string{"/healthz": "expired on", "/livez": "ok\n", "/serving": "ok\n"} {
-				s.until(route+" says "+want, func(context.Context) (bool, string) {
-					body := fetchBody("http://" + ops + route)
-					return strings.Contains(body, want), body
-				})
+				s.awaitRoute(ops, route, want)
 			}
 			s.until("the health check passes", func(ctx context.Context) (bool, string) {
 				out, err := exec.CommandContext(ctx, binaries.Router, "healthcheck", "--ops", ops).CombinedOutput()
@@ -68,14 +60,11 @@ func TestExpiredCertificateIsReported(t *testing.T) {
 	}
 }
 
-// fetchBody returns the body of an HTTP response, or the error.
-func fetchBody(url string) string {
-	client := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
-	response, err := client.Get(url)
-	if err != nil {
-		return err.Error()
-	}
-	defer response.Body.Close()
-	body, _ := io.ReadAll(response.Body)
-	return string(body)
+// awaitRoute waits until the body of an ops route contains want.
+func (s *scenario) awaitRoute(ops, route, want string) {
+	s.Helper()
+	s.until(route+" says "+want, func(ctx context.Context) (bool, string) {
+		_, body := testbed.Fetch(ctx, ops, route)
+		return strings.Contains(body, want), body
+	})
 }

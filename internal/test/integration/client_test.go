@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
-
-	"github.com/distributedstorage/ds/internal/test/load"
 )
 
 // TestClientsVanishMidCommand disconnects clients at every third byte of a command.
@@ -38,8 +36,7 @@ const pipelineDepth = 10000
 // TestDeepPipelines sends all commands before it reads the first reply, with a server just killed.
 func TestDeepPipelines(t *testing.T) {
 	runScenario(t, func(s *scenario) {
-		db := load.Client(s.Clients(), spareDB)
-		defer db.Close()
+		db := s.connect(spareDB)
 		pipe := db.Pipeline()
 		for i := range pipelineDepth {
 			pipe.Set(s.ctx, fmt.Sprintf("deep-%d", i%1000), i, 0)
@@ -67,8 +64,7 @@ func TestDeepPipelines(t *testing.T) {
 // reading them byte by byte.
 func TestSlowReaders(t *testing.T) {
 	runScenario(t, func(s *scenario) {
-		db := load.Client(s.Clients(), spareDB)
-		defer db.Close()
+		db := s.connect(spareDB)
 		value := bytes.Repeat([]byte("r"), 10000)
 		must(s.T, db.Set(s.ctx, "large", value, 0).Err())
 		var slow []net.Conn

@@ -2,12 +2,12 @@ package integration
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/sampledata"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -31,9 +31,8 @@ func (s *scenario) writeFirstCollection() {
 	for i := range 500 {
 		fields = append(fields, i, strings.Repeat("x", 200))
 	}
-	s.until("a collection is written", func(ctx context.Context) (bool, string) {
-		err := s.client.HSet(ctx, "first", fields...).Err()
-		return err == nil, fmt.Sprint(err)
+	s.retry("a collection is written", func(ctx context.Context) error {
+		return s.client.HSet(ctx, "first", fields...).Err()
 	})
 }
 
@@ -86,7 +85,8 @@ func TestLastReleaseAndFirstCollection(t *testing.T) {
 	if knowsCollections(t) {
 		t.Skip("that release has collections")
 	}
-	runScenarioWith(t, old, func(s *scenario) {
+	t.Parallel()
+	startStore(t, old, 1).underLoad(robustness.Scenario{}, func(s *scenario) {
 		s.replaceRouter(binaries)
 		s.awaitRefusedCollection("server 0, server 1, server 2")
 		s.replaceServers(binaries)
@@ -120,7 +120,8 @@ func TestLastReleaseRouterAndFirstCollection(t *testing.T) {
 	if !knowsGroups(t) || knowsCollections(t) {
 		t.Skip("that release has one router, or collections")
 	}
-	runOn(t, startGroup(t), func(s *scenario) {
+	t.Parallel()
+	startStore(t, binaries, 3).underLoad(robustness.Scenario{RegistersOnly: true}, func(s *scenario) {
 		s.moveLead(0)
 		s.restartRouter(2, old.Router, false)
 		s.awaitRefusedCollection("router 2")

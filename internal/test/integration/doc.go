@@ -1,8 +1,8 @@
 // Package integration contains fault-injection tests that run the store as local processes.
 //
-// Each test starts a store under load, injects a fault, waits for the effect, and heals it. Then the store
-// must converge, the properties of docs/testing.md must hold, and the replicas on the stopped servers'
-// disks must be byte-identical. "make processes" runs only these tests.
+// Most tests are a scenario of package robustness: they inject a fault under its load, wait for the effect,
+// and heal it. Then its checks must pass, and the replicas on the stopped servers' disks must be
+// byte-identical. "make processes" runs only these tests.
 //
 // A fault proxy (internal/test/testbed/faultproxy) sits in every link and in front of the client port. The
 // faults and their tests are:

@@ -9,7 +9,6 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/distributedstorage/ds/internal/test/load"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -18,8 +17,7 @@ const spareDB = 2
 
 func TestFlushWhileReplicasAreDown(t *testing.T) {
 	runScenario(t, func(s *scenario) {
-		db := load.Client(s.Clients(), spareDB)
-		defer db.Close()
+		db := s.connect(spareDB)
 		set := func(when string) {
 			for i := range 60 {
 				must(s.T, db.Set(s.ctx, fmt.Sprintf("%s-%d", when, i), when, 0).Err())
@@ -64,8 +62,7 @@ func (s *scenario) read(db *redis.Client, key string) (value string, err error) 
 // TestExpiryRacesKills checks that a key once seen as expired stays expired, whichever replica responds.
 func TestExpiryRacesKills(t *testing.T) {
 	runScenario(t, func(s *scenario) {
-		db := load.Client(s.Clients(), spareDB)
-		defer db.Close()
+		db := s.connect(spareDB)
 		for round := range 6 {
 			key := func(i int) string { return fmt.Sprintf("short-%d-%d", round, i) }
 			for i := range 30 {
@@ -91,12 +88,10 @@ func TestExpiryRacesKills(t *testing.T) {
 // awaitExpiry reads a key until it is gone.
 func (s *scenario) awaitExpiry(db *redis.Client, key string) {
 	s.Helper()
-	for end := time.Now().Add(waitTimeout); time.Now().Before(end); {
-		if errors.Is(db.Get(s.ctx, key).Err(), redis.Nil) {
-			return
-		}
-	}
-	s.Fatalf("%s does not expire", key)
+	s.until(key+" expires", func(ctx context.Context) (bool, string) {
+		reply := db.Get(ctx, key)
+		return reply.Err() == redis.Nil, reply.String()
+	})
 }
 
 func (s *scenario) checkStillExpired(db *redis.Client, key string) {

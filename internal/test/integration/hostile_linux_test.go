@@ -12,8 +12,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/distributedstorage/ds/internal/test/load"
 )
 
 var full = flag.Bool("full", false, "hostile clients at full size: 1 GiB of garbage, 10,000 connections, the wait until a stalled one is cut off")
@@ -78,24 +76,10 @@ func TestHostileClients(t *testing.T) {
 func (s *scenario) measureAbuse(h abuse) {
 	s.Helper()
 	before, calm := s.rss(), s.latency()
-	watch, peak := make(chan struct{}), before
-	var watching sync.WaitGroup
-	watching.Go(func() {
-		tick := time.NewTicker(5 * time.Millisecond)
-		defer tick.Stop()
-		for {
-			select {
-			case <-tick.C:
-				peak = max(peak, s.rss())
-			case <-watch:
-				return
-			}
-		}
-	})
+	stopWatching := s.watchPeak(5*time.Millisecond, s.rss)
 	end := h.do(s)
 	during := s.latency()
-	close(watch)
-	watching.Wait()
+	peak := max(before, stopWatching())
 	end()
 	s.Logf("router RSS %d MiB before, %d at the peak, %d after; neighbours' latency p50 %v, p99 %v before, p50 %v, p99 %v meanwhile",
 		before>>20, peak>>20, s.rss()>>20, calm[0], calm[1], during[0], during[1])
@@ -211,8 +195,7 @@ func (s *scenario) flood(n int) func() {
 // neverReads requests GiBs of replies and reads none. A normal client must still get the same value.
 func (s *scenario) neverReads(clients, values, size int) func() {
 	s.Helper()
-	db := load.Client(s.Clients(), spareDB)
-	defer db.Close()
+	db := s.connect(spareDB)
 	must(s.T, db.Set(s.ctx, "value", make([]byte, size), 0).Err())
 	ask := fmt.Sprintf("SELECT %d\r\n%s", spareDB, strings.Repeat("GET value\r\n", values))
 	var conns []*net.TCPConn

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 	"golang.org/x/sys/unix"
@@ -20,7 +21,7 @@ import (
 const (
 	bulkKeys = 10_000
 	// bulkDB is a database that the background load does not use.
-	bulkDB = 7
+	bulkDB = 6
 )
 
 // TestDataLargerThanMemory reads values from disk while servers are killed and one of them has corrupt
@@ -33,8 +34,7 @@ func TestDataLargerThanMemory(t *testing.T) {
 			s.start(i)
 		}
 		s.awaitInSync()
-		client := load.Client(s.Clients(), bulkDB)
-		defer client.Close()
+		client := s.connect(bulkDB)
 		s.forEachBulkKey(client, func(p redis.Pipeliner, key int) { p.Set(s.ctx, bulkKey(key), bulkValue(key), 0) }, nil)
 
 		s.Servers[1].Kill()
@@ -102,9 +102,8 @@ func (s *scenario) startBulkReaders() (stop func()) {
 	var readers sync.WaitGroup
 	for reader := range 4 {
 		readers.Go(func() {
-			client := load.Client(s.Clients(), bulkDB)
-			defer client.Close()
-			for n := reader; ctx.Err() == nil; n += 4 * 31 {
+			client := s.connect(bulkDB)
+			for n := reader; load.Sleep(ctx, 2*time.Millisecond); n += 4 * 31 {
 				p := client.Pipeline()
 				for i := range 16 {
 					p.Get(ctx, bulkKey((n+i)%bulkKeys))

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -17,6 +18,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/internal/test/load"
 )
 
 const (
@@ -41,10 +44,10 @@ func TestManyLargeValues(t *testing.T) {
 	}
 	value := make([]byte, size)
 	_, _ = rand.NewChaCha8([32]byte{1}).Read(value)
-	s := startIdleStore(t, "--max-value=64MiB", "--large-budget="+strconv.Itoa(largeBudget))
+	s := startStore(t, binaries, 1, "--max-value=64MiB", "--large-budget="+strconv.Itoa(largeBudget))
 
 	before := s.heap()
-	heap := s.watchHeap()
+	heap := s.watchPeak(50*time.Millisecond, s.heap)
 	began, done := time.Now(), make(chan struct{})
 	go func() {
 		defer close(done)
@@ -57,22 +60,12 @@ func TestManyLargeValues(t *testing.T) {
 	peak := heap()
 	t.Logf("%d values of %d MiB in %v: the router's heap %d MiB before, %d MiB at its peak, the budget %d MiB; %d writes of a neighbour meanwhile, the slowest %v",
 		largeClients, len(value)>>20, took.Round(time.Millisecond), before>>20, peak>>20, largeBudget>>20, small, slowest.Round(time.Millisecond))
-	if peak-before > largeBudget+largeMargin+journalTables+(1+journalCopies)*int64(len(value)) {
+	if peak-before > largeBudget+largeMargin+journalTables+(1+journalCopies)*len(value) {
 		t.Errorf("the router's heap grew by %d MiB", (peak-before)>>20)
 	}
 	if small < 30 && !raceEnabled {
 		t.Errorf("another client completed only %d writes", small)
 	}
-}
-
-// startIdleStore starts a store without background load. Its client has a long timeout.
-func startIdleStore(t *testing.T, settings ...string) *scenario {
-	t.Helper()
-	s := &scenario{T: t, Processes: startStore(t, binaries, settings), ctx: context.Background()}
-	s.client = redis.NewClient(&redis.Options{Addr: s.Clients(), MaxRetries: -1, ReadTimeout: 2 * waitTimeout})
-	t.Cleanup(func() { s.client.Close(); s.Close() })
-	s.awaitInSync()
-	return s
 }
 
 // writeSmallValues writes until done is closed.
@@ -91,34 +84,25 @@ func (s *scenario) writeSmallValues(done <-chan struct{}) (writes int, slowest t
 	}
 }
 
-// watchHeap samples the router's heap until the returned function is called.
-func (s *scenario) watchHeap() (peak func() int64) {
-	var highest int64
-	var watching sync.WaitGroup
-	end := make(chan struct{})
-	watching.Go(func() {
-		tick := time.NewTicker(50 * time.Millisecond)
-		defer tick.Stop()
-		for {
-			select {
-			case <-tick.C:
-				highest = max(highest, s.heap())
-			case <-end:
-				return
-			}
+// watchPeak takes samples until the returned function is called, which returns the highest.
+func (s *scenario) watchPeak(every time.Duration, sample func() int) (stop func() int) {
+	highest := 0
+	end := load.Background(s.ctx, func(ctx context.Context) {
+		for load.Sleep(ctx, every) {
+			highest = max(highest, sample())
 		}
 	})
-	stop := sync.OnceFunc(func() { close(end); watching.Wait() })
-	s.Cleanup(stop) // after a failure
-	return func() int64 { stop(); return highest }
+	s.Cleanup(end) // after a failure
+	return func() int { end(); return highest }
 }
 
 // With all servers down, the buffer accepts large values up to its capacity. The next write gets BUSY and
 // has no effect. The others are replayed when the servers return.
 func TestBufferOfLargeValues(t *testing.T) {
+	t.Parallel()
 	value := make([]byte, 64<<20)
 	_, _ = rand.NewChaCha8([32]byte{2}).Read(value)
-	s := startIdleStore(t, "--max-value=64MiB", "--buffer-cap=200MiB")
+	s := startStore(t, binaries, 1, "--max-value=64MiB", "--buffer-cap=200MiB")
 	for i, p := range s.Servers {
 		p.Kill()
 		s.awaitState(i, "away")
@@ -141,7 +125,7 @@ func TestBufferOfLargeValues(t *testing.T) {
 }
 
 // heap returns the router's heap in use after a garbage collection, in bytes.
-func (s *scenario) heap() int64 {
+func (s *scenario) heap() int {
 	s.Helper()
 	r, err := http.Get("http://" + s.Ops + "/debug/pprof/heap?gc=1&debug=1")
 	if err != nil {
@@ -155,7 +139,7 @@ func (s *scenario) heap() int64 {
 		s.Errorf("no heap in %.200q", text)
 		return 0
 	}
-	n, _ := strconv.ParseInt(string(m[1]), 10, 64)
+	n, _ := strconv.Atoi(string(m[1]))
 	return n
 }
 
@@ -205,18 +189,11 @@ func readLarge(conn net.Conn, in *bufio.Reader, i int, value []byte) error {
 	if err != nil || head != fmt.Sprintf("$%d\r\n", len(value)) {
 		return fmt.Errorf("answered %q, %v", head, err)
 	}
-	want, buf := []byte(mark), make([]byte, 64<<10)
-	for at := 0; at < len(value); {
-		n, err := in.Read(buf[:min(len(buf), len(value)-at)])
-		if err != nil {
-			return err
+	buf := make([]byte, 64<<10)
+	for n, want := range slices.AppendSeq([][]byte{[]byte(mark)}, slices.Chunk(rest, len(buf))) {
+		if _, err := io.ReadFull(in, buf[:len(want)]); err != nil || !bytes.Equal(buf[:len(want)], want) {
+			return fmt.Errorf("part %d differs (error: %v)", n, err)
 		}
-		for j, b := range buf[:n] {
-			if k := at + j; k < len(want) && b != want[k] || k >= len(want) && b != rest[k-len(want)] {
-				return fmt.Errorf("byte %d differs", k)
-			}
-		}
-		at += n
 	}
 	return nil
 }

@@ -17,7 +17,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distributedstorage/ds/client"
-	"github.com/distributedstorage/ds/internal/test/load"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -111,12 +110,11 @@ func (s *scenario) moveServers(mib int) (disk string) {
 // space for new records.
 func TestServersShareAFullDisk(t *testing.T) {
 	runScenario(t, func(s *scenario) {
-		s.stopLoad()
+		s.run.StopLoad()
 		disk := s.moveServers(12 * diskMiB)
 		s.start(0, 1, 2)
 		s.awaitInSync()
-		db := load.Client(s.Clients(), spareDB)
-		defer db.Close()
+		db := s.connect(spareDB)
 		value, keys := strings.Repeat("large", 50<<10), []string{}
 		set := func(ctx context.Context, key string) error { return db.Set(ctx, key, value, 0).Err() }
 		s.until("the disk is full", func(ctx context.Context) (bool, string) {
@@ -132,12 +130,11 @@ func TestServersShareAFullDisk(t *testing.T) {
 		for _, key := range keys {
 			must(s.T, db.Del(s.ctx, key).Err())
 		}
-		s.until("there is room again", func(ctx context.Context) (bool, string) {
-			err := set(ctx, "another")
-			return err == nil, fmt.Sprint(err)
+		s.retry("there is room again", func(ctx context.Context) error {
+			return set(ctx, "another")
 		})
 		must(s.T, os.Remove(filler))
-		s.startLoad()
+		s.run.StartLoad(s.ctx)
 		s.awaitProgress()
 	})
 }
@@ -145,7 +142,7 @@ func TestServersShareAFullDisk(t *testing.T) {
 // moveRouter stops the load, kills the router, and moves its volume to a small disk.
 func (s *scenario) moveRouter(mib int) {
 	s.Helper()
-	s.stopLoad()
+	s.run.StopLoad()
 	s.Router.Kill()
 	must(s.T, os.Rename(s.Router.Dir, s.Router.Dir+"-old"))
 	mount(s.T, s.Router.Dir, mib)
@@ -160,7 +157,7 @@ func TestRouterStartsOnAFullDisk(t *testing.T) {
 		s.moveRouter(4 * diskMiB)
 		s.startRouter()
 		s.awaitInSync()
-		s.startLoad()
+		s.run.StartLoad(s.ctx)
 		s.Router.Kill()
 		for range 3 {
 			fill(s.T, s.Router.Dir, 0)
@@ -178,7 +175,7 @@ func TestRoutersDiskIsFull(t *testing.T) {
 		s.moveRouter(diskMiB)
 		s.startRouter()
 		s.awaitInSync()
-		s.startLoad()
+		s.run.StartLoad(s.ctx)
 		fill(s.T, s.Router.Dir, 0)
 		s.Servers[1].Kill()
 		s.awaitProgress()
@@ -199,8 +196,7 @@ func TestBufferFillsTheRoutersDisk(t *testing.T) {
 		for _, p := range s.Servers {
 			p.Kill()
 		}
-		db := load.Client(s.Clients(), spareDB)
-		defer db.Close()
+		db := s.connect(spareDB)
 		value, taken, refused := strings.Repeat("v", 100_000), 0, error(nil)
 		for refused == nil && taken < 1000 {
 			if refused = db.Set(s.ctx, fmt.Sprint(taken), value, 0).Err(); refused == nil {
@@ -330,8 +326,7 @@ func limitAddressSpace(t *testing.T, p *testbed.Program) {
 // idleClient returns a connected client of spareDB.
 func (s *scenario) idleClient() *redis.Client {
 	s.Helper()
-	db := load.Client(s.Clients(), spareDB)
-	s.Cleanup(func() { db.Close() })
+	db := s.connect(spareDB)
 	must(s.T, db.Ping(s.ctx).Err())
 	return db
 }
@@ -341,9 +336,7 @@ func (s *scenario) writeLargeValues(db *redis.Client, bytes int) {
 	s.Helper()
 	value := strings.Repeat("large", 50<<10)
 	for i := range bytes / len(value) {
-		ctx, cancel := context.WithTimeout(s.ctx, waitTimeout)
-		_ = db.Set(ctx, fmt.Sprintf("large-%d", i%20), value, 0).Err()
-		cancel()
+		db.Set(s.ctx, fmt.Sprintf("large-%d", i%20), value, 0)
 	}
 }
 
@@ -351,12 +344,11 @@ func (s *scenario) writeLargeValues(db *redis.Client, bytes int) {
 // drained in order, which frees space for new jobs. So can a stream.
 func TestQueueIsDrainedOnAFullDisk(t *testing.T) {
 	runScenario(t, func(s *scenario) {
-		s.stopLoad()
+		s.run.StopLoad()
 		disk := s.moveServers(6 * diskMiB)
 		s.start(0, 1, 2)
 		s.awaitInSync()
-		db := load.Client(s.Clients(), spareDB)
-		defer db.Close()
+		db := s.connect(spareDB)
 		job := func(n int) string { return fmt.Sprintf("%01000d", n) }
 		const batch = 100
 		pushed := 0
@@ -399,12 +391,11 @@ func TestQueueIsDrainedOnAFullDisk(t *testing.T) {
 			popped += count
 		}
 		must(s.T, db.Del(s.ctx, "other").Err())
-		s.until("there is room again", func(ctx context.Context) (bool, string) {
-			err := push(ctx, "queue")
-			return err == nil, fmt.Sprint(err)
+		s.retry("there is room again", func(ctx context.Context) error {
+			return push(ctx, "queue")
 		})
 		must(s.T, os.Remove(filler))
-		s.startLoad()
+		s.run.StartLoad(s.ctx)
 		s.awaitProgress()
 	})
 }

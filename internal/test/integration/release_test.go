@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -33,7 +34,8 @@ func binariesOf(release string) testbed.Binaries {
 // release's error on downgrade.
 func TestUpgradeAndBack(t *testing.T) {
 	old := binariesOf(lastRelease(t))
-	runScenarioWith(t, old, func(s *scenario) {
+	t.Parallel()
+	startStore(t, old, 1).underLoad(robustness.Scenario{}, func(s *scenario) {
 		before := s.commands()
 		s.exchangeAllTypes("upgraded", func() {
 			s.replaceServers(binaries)

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distributedstorage/ds/internal/test/history"
+	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -46,7 +46,7 @@ func TestServersComeAndGo(t *testing.T) {
 		s.Servers[2].Kill()
 		s.resize("4 WITHOUT 2", s.awaitProgress)
 		s.Servers[2].Dir = t.TempDir() // exclude its stale data from the final check
-		if faults := fmt.Sprint(s.recorder.Faults()); strings.Contains(faults, "NOSERVER") {
+		if faults := fmt.Sprint(s.run.Recorder.Faults()); strings.Contains(faults, "NOSERVER") {
 			t.Errorf("clients got %s", faults)
 		}
 	})
@@ -69,22 +69,12 @@ func TestResizeOutlivesTheLeader(t *testing.T) {
 func TestLastReleaseIsResized(t *testing.T) {
 	old := binariesOf(lastRelease(t))
 	t.Parallel()
-	dir := t.TempDir()
-	s := &scenario{T: t, ctx: context.Background(), recorder: history.NewRecorder()}
-	defer s.dumpLogs()
-	for _, programs := range []testbed.Binaries{old, binaries} {
-		store, err := testbed.New(testbed.Config{Binaries: programs, Dir: dir, Proxied: true, Flags: timings})
-		must(t, err)
-		s.continueOn(store)
-		if s.awaitProgress(); programs == old {
-			s.stopLoad()
-			must(t, s.Stop())
-		}
-	}
-	must(t, s.Grow(4))
-	s.resize("4", func() {
-		s.Router.Kill()
-		s.startRouter()
+	startStore(t, old, 1).underLoad(robustness.Scenario{}, func(s *scenario) {
+		s.continueOn(1, s.Router)
+		must(t, s.Grow(4))
+		s.resize("4", func() {
+			s.Router.Kill()
+			s.startRouter()
+		})
 	})
-	s.verify()
 }

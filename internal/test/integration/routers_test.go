@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/distributedstorage/ds/internal/test/history"
-	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -21,58 +21,42 @@ import (
 func TestLastReleaseBecomesGroup(t *testing.T) {
 	old := binariesOf(lastRelease(t))
 	t.Parallel()
-	dir := t.TempDir()
-	one, err := testbed.New(testbed.Config{Binaries: old, Dir: dir, Proxied: true, Flags: timings})
-	must(t, err)
-	s := &scenario{T: t, ctx: context.Background(), recorder: history.NewRecorder()}
-	defer s.dumpLogs()
-	s.continueOn(one)
-	s.awaitProgress()
-	s.Servers[1].Kill()
-	s.Servers[2].Kill()
-	s.awaitProgress()
-	s.stopLoad()
-	must(t, s.Stop())
-
-	three, err := testbed.New(testbed.Config{Binaries: binaries, Dir: dir, Routers: 3, Proxied: true, Flags: timings})
-	must(t, err)
-	three.Routers[0].Dir = one.Router.Dir
-	s.continueOn(three)
-	s.awaitProgress()
-	s.stopLoad()
-	last := s.leader()
-	for _, p := range s.Routers {
-		if p != last {
-			must(t, p.Stop())
+	startStore(t, old, 1).underLoad(robustness.Scenario{}, func(s *scenario) {
+		s.Servers[1].Kill()
+		s.Servers[2].Kill()
+		s.awaitProgress()
+		s.continueOn(3, s.Router)
+		s.run.StopLoad()
+		last := s.leader()
+		for _, p := range s.Routers {
+			if p != last {
+				must(t, p.Stop())
+			}
 		}
-	}
-	must(t, s.Stop())
-
-	again, err := testbed.New(testbed.Config{Binaries: binaries, Dir: dir, Proxied: true, Flags: append(slices.Clone(timings), "--alone")})
-	must(t, err)
-	again.Router.Dir = last.Dir
-	s.continueOn(again)
-	s.awaitProgress()
-	s.verify()
+		s.continueOn(1, last, "--alone")
+	})
 }
 
-// continueOn continues the scenario with other processes on the existing volumes.
-func (s *scenario) continueOn(store *testbed.Processes) {
+// continueOn stops the store, and continues the scenario with today's binaries on its volumes. The first
+// router gets the volume of former.
+func (s *scenario) continueOn(routers int, former *testbed.Program, settings ...string) {
 	s.Helper()
-	s.Cleanup(store.Close)
-	must(s.T, store.Start(s.ctx))
-	s.Processes, s.client = store, load.Client(store.Clients(), 0)
-	s.Cleanup(func() { s.client.Close() })
-	s.awaitInSync()
-	s.startLoad()
-	s.Cleanup(s.stopLoad)
+	s.run.StopLoad()
+	must(s.T, s.Stop())
+	next := defineStore(s.T, testbed.Config{Dir: filepath.Dir(former.Dir), Routers: routers, Flags: slices.Concat(timings, settings)})
+	next.Router.Dir = former.Dir
+	s.Processes, s.client, s.run.Store = next.Processes, next.client, robustness.Local{Processes: next.Processes}
+	must(s.T, s.StartInSync(s.ctx))
+	s.run.StartLoad(s.ctx)
+	s.awaitProgress()
 }
 
 // Two of three router volumes are lost. The routers must not serve an empty store, and the manual's
 // recovery procedure must restore all data.
 func TestTwoVolumesAreWiped(t *testing.T) {
-	runOn(t, startGroup(t), func(s *scenario) {
-		s.stopLoad()
+	t.Parallel()
+	startStore(t, binaries, 3).underLoad(robustness.Scenario{}, func(s *scenario) {
+		s.run.StopLoad()
 		s.until("no hints are pending", func(ctx context.Context) (bool, string) { // pending hints could be lost
 			c, err := testbed.QueryConverged(ctx, s.client)
 			return c.Converged, fmt.Sprint(c, err)
@@ -113,7 +97,7 @@ func TestTwoVolumesAreWiped(t *testing.T) {
 		for _, p := range s.Routers {
 			must(s.T, p.Start())
 		}
-		s.startLoad()
+		s.run.StartLoad(s.ctx)
 		s.awaitProgress()
 	})
 }

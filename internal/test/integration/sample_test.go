@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"context"
 	"flag"
 	"fmt"
 	"os"
@@ -85,9 +84,9 @@ func (s *scenario) checkSampleStrings() {
 
 // sampleDatabase returns a client of the database that holds the sets of package sampledata.
 func sampleDatabase(t *testing.T, address string) *redis.Client {
-	db := load.Client(address, 9)
+	db := load.PatientClient(address, 9)
 	t.Cleanup(func() { db.Close() })
-	return db.WithTimeout(waitTimeout)
+	return db
 }
 
 func (s *scenario) checkSampleTypes() {
@@ -100,12 +99,9 @@ func (s *scenario) checkSampleTypes() {
 func startSampleStore(t *testing.T, b testbed.Binaries, dir string) *scenario {
 	t.Helper()
 	// 4 MiB is the default of a router with 128 MiB, and of package embed.
-	store, err := testbed.New(testbed.Config{Binaries: b, Dir: dir, Routers: 3, Proxied: true, Flags: append([]string{"--max-value", "4MiB"}, timings...)})
-	must(t, err)
-	s := &scenario{T: t, Processes: store, ctx: context.Background(), client: load.Client(store.Clients(), 0)}
-	t.Cleanup(func() { s.dumpLogs(); s.client.Close(); store.Close() })
-	must(t, store.Start(s.ctx))
-	must(t, store.Grow(4))
+	s := defineStore(t, testbed.Config{Binaries: b, Dir: dir, Routers: 3, Flags: append([]string{"--max-value", "4MiB"}, timings...)})
+	s.AddServer()
+	must(t, s.Start(s.ctx))
 	must(t, testbed.WaitInSync(s.ctx, s.client, 4, waitTimeout))
 	return s
 }

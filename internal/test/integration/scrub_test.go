@@ -2,10 +2,7 @@ package integration
 
 import (
 	"bytes"
-	"context"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,7 +11,6 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/distributedstorage/ds/internal/test/load"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -33,14 +29,7 @@ func coldValue(i int) string {
 // startColdStore starts a store whose keys no client reads.
 func startColdStore(t *testing.T, settings ...string) *scenario {
 	t.Parallel()
-	store := startStore(t, binaries, settings)
-	s := &scenario{T: t, Processes: store, ctx: context.Background(), client: load.Client(store.Clients(), 0)}
-	t.Cleanup(func() {
-		s.dumpLogs()
-		s.client.Close()
-		store.Close()
-	})
-	s.awaitInSync()
+	s := startStore(t, binaries, 1, settings...)
 	_, err := s.client.Pipelined(s.ctx, func(p redis.Pipeliner) error {
 		for i := range coldKeys {
 			p.Set(s.ctx, coldKey(i), coldValue(i), 0)
@@ -98,26 +87,13 @@ func (s *scenario) checkColdValues() {
 // expectDsctl runs dsctl, and checks its exit status and a part of its output.
 func (s *scenario) expectDsctl(status int, says string, args ...string) {
 	s.Helper()
-	ctx, cancel := context.WithTimeout(s.ctx, waitTimeout)
+	ctx, cancel := testbed.WithTimeout(s.ctx, waitTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, binaries.Dsctl, append([]string{"--addr", s.Clients()}, args...)...)
 	cmd.Env = append(os.Environ(), "DS_OPS="+s.Ops)
 	if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != status || !strings.Contains(string(out), says) {
 		s.Fatalf("dsctl %v: %v, want status %d and %q:\n%s", args, err, status, says, out)
 	}
-}
-
-func (s *scenario) waitForMetric(line string) {
-	s.Helper()
-	s.until("the metrics have "+line, func(context.Context) (bool, string) {
-		response, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Get("http://" + s.Ops + "/metrics")
-		if err != nil {
-			return false, err.Error()
-		}
-		defer response.Body.Close()
-		body, err := io.ReadAll(response.Body)
-		return bytes.Contains(body, []byte("\n"+line+"\n")), fmt.Sprint(err)
-	})
 }
 
 // The servers still have intact values in memory, so only a scrub that reads the files finds the corruption.
@@ -135,7 +111,7 @@ func TestScrubRepairsCorruptFiles(t *testing.T) {
 	}
 	s.restartServers()
 	s.expectDsctl(1, "2 still corrupt", "scrub")
-	s.waitForMetric("ds_scrub_unrepaired_values 2")
+	s.awaitRoute(s.Ops, "/metrics", "\nds_scrub_unrepaired_values 2\n")
 	must(t, s.Router.Stop())
 	s.startRouter()
 	s.awaitInSync()
@@ -156,7 +132,7 @@ func TestScheduledScrubRepairsCorruptFiles(t *testing.T) {
 	s.corruptFiles(0, func(key int) bool { return key == 11 })
 	s.corruptFiles(1, func(key int) bool { return key == 11 })
 	s.corruptFiles(2, func(key int) bool { return key == 11 })
-	s.waitForMetric("ds_rotten_total 2") // both replicas; the repair reads the value from a cache
+	s.awaitRoute(s.Ops, "/metrics", "\nds_rotten_total 2\n") // both replicas; the repair reads the value from a cache
 	s.expectDsctl(0, " 0 still corrupt", "scrub")
 	s.restartServers()
 	s.checkColdValues()

@@ -24,22 +24,20 @@ import (
 // TestTLS checks client certificates in several languages, encrypted links, and certificate reload without
 // a restart.
 func TestTLS(t *testing.T) {
+	t.Parallel()
 	dir, other := t.TempDir(), t.TempDir()
 	in := func(name string) string { return filepath.Join(dir, name) }
 	_, err := certs.Generate(dir, []string{"localhost", "127.0.0.1"})
 	must(t, err)
 	_, err = certs.Generate(other, []string{"localhost"})
 	must(t, err)
-	s, err := testbed.New(testbed.Config{Binaries: binaries, Dir: dir, Proxied: true, Flags: []string{"--tls-port", "127.0.0.1:0", "--tls-cert-file", in(certs.CertFile), "--tls-key-file", in(certs.KeyFile), "--tls-ca-cert-file", in(certs.CAFile)}})
-	must(t, err)
-	defer s.Close()
+	s := defineStore(t, testbed.Config{Dir: dir, Flags: []string{"--tls-port", "127.0.0.1:0",
+		"--tls-cert-file", in(certs.CertFile), "--tls-key-file", in(certs.KeyFile), "--tls-ca-cert-file", in(certs.CAFile)}})
 	for _, p := range s.Servers {
 		p.Args = append(p.Args, "--tls-links")
 	}
 	must(t, s.Start(t.Context()))
-	plain := redis.NewClient(&redis.Options{Addr: s.Clients()})
-	defer plain.Close()
-	must(t, testbed.WaitConverged(t.Context(), plain, time.Now(), convergeTimeout))
+	must(t, testbed.WaitConverged(t.Context(), s.client, time.Now(), convergeTimeout))
 	line, err := s.Router.WaitForLog(t.Context(), "router serves")
 	must(t, err)
 	var at struct{ TLS string }
@@ -47,7 +45,7 @@ func TestTLS(t *testing.T) {
 
 	config, err := certs.Client(in(certs.CAFile), in(certs.ClientFile), in(certs.ClientKey))
 	must(t, err)
-	db := redis.NewClient(&redis.Options{Addr: at.TLS, TLSConfig: config, MaxRetries: -1})
+	db := redis.NewClient(&redis.Options{Addr: at.TLS, TLSConfig: config, MaxRetries: -1, ReadTimeout: waitTimeout})
 	defer db.Close()
 	large := strings.Repeat("0123456789", 300_000)
 	must(t, db.Set(t.Context(), "large", large, 0).Err())
@@ -71,9 +69,7 @@ func TestTLSOfThreeRouters(t *testing.T) {
 	in := func(name string) string { return filepath.Join(dir, name) }
 	_, err := certs.Generate(dir, []string{"127.0.0.1"})
 	must(t, err)
-	s, err := testbed.New(testbed.Config{Binaries: binaries, Dir: dir, Routers: 3, Proxied: true, Flags: append(slices.Clone(timings), "--tls-links", "--tls-cert-file", in(certs.CertFile), "--tls-key-file", in(certs.KeyFile))})
-	must(t, err)
-	defer s.Close()
+	s := defineStore(t, testbed.Config{Dir: dir, Routers: 3, Flags: append(slices.Clone(timings), "--tls-links", "--tls-cert-file", in(certs.CertFile), "--tls-key-file", in(certs.KeyFile))})
 	var clients []*redis.Client
 	for _, p := range s.Routers {
 		port := testbed.FreePort().String()
@@ -87,9 +83,8 @@ func TestTLSOfThreeRouters(t *testing.T) {
 	must(t, s.Start(t.Context()))
 	large := strings.Repeat("0123456789", 300_000)
 	for n, db := range clients {
-		must(t, testbed.Until(t.Context(), waitTimeout, "it serves", func(ctx context.Context) (bool, string) {
-			err := db.Set(ctx, fmt.Sprint("key", n), large, 0).Err()
-			return err == nil, fmt.Sprint(err)
+		must(t, testbed.Retry(t.Context(), waitTimeout, "it serves", func(ctx context.Context) error {
+			return db.Set(ctx, fmt.Sprint("key", n), large, 0).Err()
 		}))
 	}
 	for n, db := range clients {
@@ -146,15 +141,11 @@ func checkCertificateReload(t *testing.T, address, dir string, config *tls.Confi
 	if now, _ := os.ReadFile(file); string(now) == string(before) {
 		t.Error("the certificate file did not change")
 	}
-	for end := time.Now().Add(waitTimeout); ; {
+	must(t, testbed.Until(t.Context(), waitTimeout, "the router presents the new certificate", func(context.Context) (bool, string) {
 		conn, err := tls.Dial("tcp", address, config)
 		must(t, err)
-		names := conn.ConnectionState().PeerCertificates[0].DNSNames
-		_ = conn.Close()
-		if names[0] == "renewed" {
-			break
-		} else if time.Now().After(end) {
-			t.Fatal("the router still presents the old certificate")
-		}
-	}
+		defer conn.Close()
+		name := conn.ConnectionState().PeerCertificates[0].DNSNames[0]
+		return name == "renewed", name
+	}))
 }

@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -23,13 +22,10 @@ func startSizedStore(t *testing.T, routers, mib int, settings ...string) *scenar
 		settings = append(settings, fmt.Sprintf("--%s=%dMiB", name, mib/divisor))
 	}
 	settings = append(settings, "--transaction-budget", map[int]string{256: "96MiB", 1024: "512MiB"}[mib])
-	store, err := testbed.New(testbed.Config{Binaries: binaries, Dir: t.TempDir(), Routers: routers, Flags: settings})
-	must(t, err)
-	s := &scenario{T: t, ctx: context.Background(), Processes: store}
+	s := defineStore(t, testbed.Config{Routers: routers, Flags: settings})
 	for _, p := range s.Routers {
 		p.Env = []string{fmt.Sprintf("GOMEMLIMIT=%dMiB", mib*8/10)}
 	}
-	t.Cleanup(s.Close)
 	must(t, s.Start(s.ctx))
 	t.Cleanup(func() {
 		for _, p := range s.Routers {
@@ -38,7 +34,6 @@ func startSizedStore(t *testing.T, routers, mib int, settings ...string) *scenar
 				t.Errorf("%s has exited or exceeded %d MiB (error: %v)", p.Name, mib, err)
 			}
 		}
-		s.dumpLogs()
 	})
 	entry := s.Router
 	if routers > 1 {

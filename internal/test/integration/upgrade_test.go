@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/distributedstorage/ds/client"
+	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -16,14 +16,11 @@ import (
 // release leads two routers of the other, and refills the empty volume of one.
 func TestThreeRoutersUpgradeAndBack(t *testing.T) {
 	old := binariesOf(lastRelease(t))
-	if !strings.Contains(help(t, old.Router), "--routers") {
+	if !knowsGroups(t) {
 		t.Skip("that release has one router")
 	}
 	t.Parallel()
-	store, err := testbed.New(testbed.Config{Binaries: old, Dir: t.TempDir(), Routers: 3, Proxied: true, Flags: timings})
-	must(t, err)
-	must(t, store.Start(context.Background()))
-	runOn(t, store, func(s *scenario) {
+	startStore(t, old, 3).underLoad(robustness.Scenario{}, func(s *scenario) {
 		must(t, s.client.Do(s.ctx, "ACL", "SETUSER", "app", "on", ">word", "~app:*", "+@read").Err())
 		s.replaceServers(binaries)
 		for _, binary := range []string{binaries.Router, old.Router} {
@@ -62,11 +59,7 @@ func (s *scenario) restartRouter(n int, binary string, emptyVolume bool) {
 func (s *scenario) routersCaughtUp() {
 	s.Helper()
 	s.until("all routers have caught up", func(ctx context.Context) (bool, string) {
-		reply, err := s.client.Do(ctx, "DS", "ROUTERS").Result()
-		if err != nil {
-			return false, err.Error()
-		}
-		routers, err := client.ParseRouters(reply)
+		routers, err := testbed.QueryRouters(ctx, s.client)
 		lags := func(r client.Router) bool { return r.State == client.Away || r.State == client.Behind }
 		return err == nil && len(routers) == len(s.Routers) && !slices.ContainsFunc(routers, lags), fmt.Sprint(routers, err)
 	})
@@ -76,11 +69,6 @@ func (s *scenario) routersCaughtUp() {
 func (s *scenario) moveLead(n int) {
 	s.Helper()
 	s.routersCaughtUp()
-	s.until(fmt.Sprintf("router %d leads", n), func(ctx context.Context) (bool, string) {
-		if s.leader() == s.Routers[n] {
-			return true, ""
-		}
-		return false, s.client.Do(ctx, "DS", "LEAD", n).String()
-	})
+	must(s.T, s.MoveLead(s.ctx, n))
 	s.awaitProgress()
 }

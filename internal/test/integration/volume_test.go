@@ -2,6 +2,7 @@ package integration
 
 import (
 	"bytes"
+	"context"
 	"os"
 	"path/filepath"
 	"slices"
@@ -88,7 +89,7 @@ func TestMissingFile(t *testing.T) {
 		must(s.T, os.Remove(filepath.Join(p.Dir, "heads")))
 		s.start(2)
 		s.awaitLog(p, "if all other servers are in sync (DS SERVERS), empty it")
-		s.awaitExit(p)
+		s.until("the server exits", func(context.Context) (bool, string) { return !p.Running(), "it runs" })
 		must(s.T, os.RemoveAll(p.Dir))
 		s.start(2)
 		s.awaitInSync()

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -21,8 +22,10 @@ const groupName = "workers"
 // ConsumerGroup is a stream workload that accounts for every entry. A producer adds entries, and consumers
 // read them as a group and acknowledge most. No command is ever repeated.
 type ConsumerGroup struct {
-	Address string
-	Prefix  string // of its key
+	Traffic
+
+	added int // entries that the producer has sent
+	done  atomic.Int64
 
 	mu        sync.Mutex
 	clock     int               // orders the starts and ends of commands
@@ -71,27 +74,28 @@ func (g *ConsumerGroup) record(body string, update func(*entry)) {
 	update(g.entries[body])
 }
 
-// Fill creates the group and a backlog. The store must be healthy.
-func (g *ConsumerGroup) Fill(ctx context.Context) error {
-	client := Client(g.Address, queueDatabase)
+// Prepare creates the group and the backlog.
+func (g *ConsumerGroup) Prepare(ctx context.Context, address string) error {
+	client := PatientClient(address, queueDatabase)
 	defer client.Close()
 	g.uncertain = map[string]bool{}
 	err := client.XGroupCreateMkStream(ctx, g.key(), groupName, "0").Err()
-	for first := 0; first < queueBacklog && err == nil; first += 100 {
-		err = g.add(ctx, client, first, 100)
+	if redis.HasErrorPrefix(err, "BUSYGROUP") { // from an earlier attempt
+		err = nil
 	}
-	if err != nil {
-		return fmt.Errorf("filling the stream: %w", err)
+	for n := 0; n < g.Backlog && err == nil; n += fillBatch {
+		err = g.add(ctx, client, fillBatch)
 	}
-	return nil
+	return err
 }
 
-// add adds n entries in one transaction, numbered from first.
-func (g *ConsumerGroup) add(ctx context.Context, client *redis.Client, first, n int) error {
+// add adds n entries in one transaction.
+func (g *ConsumerGroup) add(ctx context.Context, client *redis.Client, n int) error {
 	bodies, replies := make([]string, n), make([]*redis.StringCmd, n)
 	send := func(p redis.Cmdable) {
 		for i := range n {
-			name := fmt.Sprintf("event%d ", first+i)
+			g.added++
+			name := fmt.Sprintf("event%d ", g.added)
 			bodies[i] = strings.Repeat(name, jobBytes/len(name))
 			replies[i] = p.XAdd(ctx, &redis.XAddArgs{Stream: g.key(), Values: []string{"body", bodies[i]}})
 		}
@@ -124,27 +128,15 @@ func idBefore(a, b string) bool {
 
 func consumerName(n int) string { return fmt.Sprint("consumer", n) }
 
-// Run runs the producer and the consumers until ctx is done. Their last commands run to their end.
-func (g *ConsumerGroup) Run(ctx context.Context) {
-	var clients sync.WaitGroup
-	repeat := func(pause time.Duration, do func(ctx context.Context, client *redis.Client, round int)) {
-		client := Client(g.Address, queueDatabase)
-		defer client.Close()
-		for round := 0; Sleep(ctx, pause); round++ {
-			do(context.WithoutCancel(ctx), client, round)
+// Run runs the producer and the consumers until ctx is done.
+func (g *ConsumerGroup) Run(ctx context.Context, address string) {
+	g.runClients(ctx, address, queueDatabase, queueWorkers+1, func(ctx context.Context, client *redis.Client, n, round int) {
+		if n < queueWorkers {
+			g.consume(ctx, client, consumerName(n), round)
+		} else {
+			_, _ = g.add(ctx, client, 1), g.add(ctx, client, 1) // the entries record the outcome
 		}
-	}
-	for n := range queueWorkers {
-		clients.Go(func() {
-			repeat(jobPause, func(ctx context.Context, client *redis.Client, round int) {
-				g.consume(ctx, client, consumerName(n), round)
-			})
-		})
-	}
-	repeat(jobPause/2, func(ctx context.Context, client *redis.Client, round int) {
-		_ = g.add(ctx, client, queueBacklog+round, 1) // the entries record the outcome
 	})
-	clients.Wait()
 }
 
 // consume reads entries and acknowledges them. Every fifth read leaves them pending, and every sixteenth
@@ -177,7 +169,7 @@ func (g *ConsumerGroup) consume(ctx context.Context, client *redis.Client, consu
 				e.reads++
 			}
 		})
-		if again || round%5 != 0 {
+		if again || round%5 != 4 {
 			g.acknowledge(ctx, client, m.ID, body)
 		}
 	}
@@ -185,6 +177,7 @@ func (g *ConsumerGroup) consume(ctx context.Context, client *redis.Client, consu
 
 func (g *ConsumerGroup) acknowledge(ctx context.Context, client *redis.Client, id, body string) {
 	n, err := client.XAck(ctx, g.key(), groupName, id).Result()
+	g.done.Add(n)
 	outcome, _ := classify(err)
 	g.record(body, func(e *entry) {
 		e.missed = e.missed || err == nil && n == 0 && !e.maybeAck
@@ -194,35 +187,30 @@ func (g *ConsumerGroup) acknowledge(ctx context.Context, client *redis.Client, i
 	})
 }
 
-// Check reads the stream from a healed store, after Run has returned. It returns the number of entries that
-// were acknowledged, and a finding for each that contradicts what the clients have seen.
-func (g *ConsumerGroup) Check(ctx context.Context) (done int, findings []check.Finding, err error) {
-	stored, err := g.readStream(ctx)
+// Completed returns the number of entries that were acknowledged.
+func (g *ConsumerGroup) Completed() int64 { return g.done.Load() }
+
+// Check reads the stream, and returns a finding for each entry that contradicts what the clients have seen.
+func (g *ConsumerGroup) Check(ctx context.Context, address string) (findings []check.Finding, err error) {
+	stored, err := g.readStream(ctx, address)
 	if err != nil {
-		return 0, nil, fmt.Errorf("reading the stream: %w", err)
+		return nil, fmt.Errorf("reading the stream: %w", err)
 	}
 	for body := range stored {
 		g.record(body, func(*entry) {})
 	}
 	for _, body := range slices.Sorted(maps.Keys(g.entries)) {
-		e := g.entries[body]
-		if e.ackedAt != 0 {
-			done++
-		}
-		if rule, reason := e.judge(stored[body], g.uncertain); reason != "" {
+		if rule, reason := g.entries[body].judge(stored[body], g.uncertain); reason != "" {
 			name, _, _ := strings.Cut(body, " ")
 			findings = append(findings, check.Finding{Rule: rule, Key: g.key() + " " + name, Reason: reason})
 		}
 	}
-	if done == 0 {
-		err = errors.New("no entry of the stream was acknowledged")
-	}
-	return done, findings, err
+	return findings, nil
 }
 
 // readStream returns the entries by their bodies.
-func (g *ConsumerGroup) readStream(ctx context.Context) (map[string]storedEntry, error) {
-	client := Client(g.Address, queueDatabase)
+func (g *ConsumerGroup) readStream(ctx context.Context, address string) (map[string]storedEntry, error) {
+	client := PatientClient(address, queueDatabase)
 	defer client.Close()
 	groups, err := client.XInfoGroups(ctx, g.key()).Result()
 	if err != nil || len(groups) != 1 {

@@ -31,6 +31,11 @@ func Client(address string, database int) *redis.Client {
 	})
 }
 
+// PatientClient is like Client, for callers that check state and not latency.
+func PatientClient(address string, database int) *redis.Client {
+	return Client(address, database).WithTimeout(3 * time.Minute)
+}
+
 // dial tries comma-separated addresses in random order, as a library does with the DNS records of a name.
 func dial(ctx context.Context, network, addresses string) (conn net.Conn, err error) {
 	list := strings.Split(addresses, ",")

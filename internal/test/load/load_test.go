@@ -122,25 +122,11 @@ func TestNames(t *testing.T) {
 
 func TestRunRecordsUniqueValues(t *testing.T) {
 	recorder := history.NewRecorder()
-	ctx, cancel := context.WithCancel(context.Background())
-	stopped := make(chan error)
-	go func() {
-		stopped <- Run(ctx, Options{
-			Address: startStubServer(t, "+PONG\r\n", "$-1\r\n"), Workers: 3, Rate: 2000, HotKeys: 4, Databases: 1, MaxValue: 64,
-		}, recorder)
-	}()
-	poll := time.NewTicker(time.Millisecond)
-	defer poll.Stop()
-	for range 10_000 {
-		if recorder.Writes() >= 50 {
-			break
-		}
-		<-poll.C
+	o := Options{Address: startStubServer(t, "+PONG\r\n", "$-1\r\n"), Workers: 3, Rate: 2000, HotKeys: 4, Databases: 1, MaxValue: 64}
+	stop := Background(t.Context(), func(ctx context.Context) { Run(ctx, o, recorder) })
+	for recorder.Writes() < 50 && Sleep(t.Context(), time.Millisecond) {
 	}
-	cancel()
-	if err := <-stopped; err != nil {
-		t.Fatal(err)
-	}
+	stop()
 	values := map[string]bool{}
 	for _, op := range recorder.Operations() {
 		if op.Kind == history.Write && values[op.Value] {

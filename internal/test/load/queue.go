@@ -2,13 +2,12 @@ package load
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
-	"time"
+	"sync/atomic"
 
 	"github.com/redis/go-redis/v9"
 
@@ -19,18 +18,17 @@ import (
 const (
 	queueDatabase = 10
 	queueWorkers  = 3
-	// queueBacklog is the number of jobs that are pushed first. They fill about a hundred pages.
-	queueBacklog = 2000
-	jobBytes     = 200
-	// jobPause is the time between two jobs of a worker. The producer pushes at the workers' combined rate.
-	jobPause = 50 * time.Millisecond
+	jobBytes      = 200
+	fillBatch     = 100 // jobs or entries in one request of Prepare
 )
 
 // Queue is a job queue workload that accounts for every job. A producer pushes jobs. Workers move each to a
 // processing list, and acknowledge it by removing it from there. No command is ever repeated.
 type Queue struct {
-	Address string
-	Prefix  string // of its keys
+	Traffic
+
+	pushed int // jobs that the producer has sent
+	done   atomic.Int64
 
 	mu   sync.Mutex
 	jobs map[string]*job // by body
@@ -62,24 +60,22 @@ func (q *Queue) record(body string, update func(*job)) {
 	update(q.jobs[body])
 }
 
-// Fill pushes the backlog. The store must be healthy.
-func (q *Queue) Fill(ctx context.Context) error {
-	client := Client(q.Address, queueDatabase)
+// Prepare pushes the backlog.
+func (q *Queue) Prepare(ctx context.Context, address string) (err error) {
+	client := PatientClient(address, queueDatabase)
 	defer client.Close()
-	const batch = 100
-	for first := 0; first < queueBacklog; first += batch {
-		if err := q.push(ctx, client, first, batch); err != nil {
-			return fmt.Errorf("filling the queue: %w", err)
-		}
+	for n := 0; n < q.Backlog && err == nil; n += fillBatch {
+		err = q.push(ctx, client, fillBatch)
 	}
-	return nil
+	return err
 }
 
-// push sends n jobs in one command, numbered from first.
-func (q *Queue) push(ctx context.Context, client *redis.Client, first, n int) error {
+// push sends n jobs in one command.
+func (q *Queue) push(ctx context.Context, client *redis.Client, n int) error {
 	var bodies []any
-	for number := first; number < first+n; number++ {
-		name := fmt.Sprintf("job%d ", number)
+	for range n {
+		q.pushed++
+		name := fmt.Sprintf("job%d ", q.pushed)
 		bodies = append(bodies, strings.Repeat(name, jobBytes/len(name)))
 	}
 	err := client.RPush(ctx, q.waitingKey(), bodies...).Err()
@@ -90,23 +86,15 @@ func (q *Queue) push(ctx context.Context, client *redis.Client, first, n int) er
 	return err
 }
 
-// Run runs the producer and the workers until ctx is done. Their last commands run to their end.
-func (q *Queue) Run(ctx context.Context) {
-	var clients sync.WaitGroup
-	repeat := func(do func(ctx context.Context, client *redis.Client, round int)) {
-		client := Client(q.Address, queueDatabase)
-		defer client.Close()
-		for round := 0; Sleep(ctx, jobPause); round++ {
-			do(context.WithoutCancel(ctx), client, round)
+// Run runs the workers until ctx is done, and a producer at their combined rate.
+func (q *Queue) Run(ctx context.Context, address string) {
+	q.runClients(ctx, address, queueDatabase, queueWorkers+1, func(ctx context.Context, client *redis.Client, n, round int) {
+		if n < queueWorkers {
+			q.work(ctx, client, round)
+		} else {
+			_ = q.push(ctx, client, queueWorkers) // the jobs record the outcome
 		}
-	}
-	for range queueWorkers {
-		clients.Go(func() { repeat(q.work) })
-	}
-	repeat(func(ctx context.Context, client *redis.Client, round int) {
-		_ = q.push(ctx, client, queueBacklog+round*queueWorkers, queueWorkers) // the jobs record the outcome
 	})
-	clients.Wait()
 }
 
 // work takes one job and acknowledges it. After an error, the job may stay in the processing list.
@@ -122,6 +110,7 @@ func (q *Queue) work(ctx context.Context, client *redis.Client, round int) {
 	}
 	removed, err := client.LRem(ctx, q.processingKey(), 0, body).Result()
 	outcome, _ := classify(err)
+	q.done.Add(removed)
 	q.record(body, func(j *job) {
 		j.deliveries++
 		j.removed += removed
@@ -130,27 +119,26 @@ func (q *Queue) work(ctx context.Context, client *redis.Client, round int) {
 	})
 }
 
-// Check reads both lists from a healed store, after Run has returned. It returns the number of jobs that were
-// acknowledged, and a finding for each job that was lost, doubled or invented.
-func (q *Queue) Check(ctx context.Context) (done int, findings []check.Finding, err error) {
-	client := Client(q.Address, queueDatabase)
+// Completed returns the number of jobs that were acknowledged.
+func (q *Queue) Completed() int64 { return q.done.Load() }
+
+// Check reads both lists, and returns a finding for each job that was lost, doubled or invented.
+func (q *Queue) Check(ctx context.Context, address string) ([]check.Finding, error) {
+	client := PatientClient(address, queueDatabase)
 	defer client.Close()
 	var waiting, processing *redis.StringSliceCmd
-	_, err = client.TxPipelined(ctx, func(p redis.Pipeliner) error {
+	_, err := client.TxPipelined(ctx, func(p redis.Pipeliner) error {
 		waiting, processing = p.LRange(ctx, q.waitingKey(), 0, -1), p.LRange(ctx, q.processingKey(), 0, -1)
 		return nil
 	})
 	if err != nil {
-		return 0, nil, fmt.Errorf("reading the queue: %w", err)
+		return nil, fmt.Errorf("reading the queue: %w", err)
 	}
-	if done, findings = q.account(waiting.Val(), processing.Val()); done == 0 {
-		err = errors.New("no job of the queue was acknowledged")
-	}
-	return done, findings, err
+	return q.account(waiting.Val(), processing.Val()), nil
 }
 
 // account compares the final lists with what the clients have seen.
-func (q *Queue) account(waiting, processing []string) (done int, findings []check.Finding) {
+func (q *Queue) account(waiting, processing []string) (findings []check.Finding) {
 	stored, waits := map[string]int64{}, map[string]bool{}
 	for i, body := range slices.Concat(waiting, processing) {
 		stored[body]++
@@ -158,16 +146,12 @@ func (q *Queue) account(waiting, processing []string) (done int, findings []chec
 		q.record(body, func(*job) {})
 	}
 	for _, body := range slices.Sorted(maps.Keys(q.jobs)) {
-		j := q.jobs[body]
-		if j.removed > 0 {
-			done++
-		}
-		if rule, reason := j.judge(stored[body], waits[body]); reason != "" {
+		if rule, reason := q.jobs[body].judge(stored[body], waits[body]); reason != "" {
 			name, _, _ := strings.Cut(body, " ")
 			findings = append(findings, check.Finding{Rule: rule, Key: q.waitingKey() + " " + name, Reason: reason})
 		}
 	}
-	return done, findings
+	return findings
 }
 
 // judge returns the rule that a job violates and the reason, or "". stored is the number of its copies in

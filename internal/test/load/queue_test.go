@@ -31,7 +31,7 @@ func TestQueueAccountsForEveryJob(t *testing.T) {
 		c.job.sent = true
 		q := Queue{jobs: map[string]*job{"j": &c.job}}
 		var got check.Rule
-		_, findings := q.account(strings.Fields(c.waiting), strings.Fields(c.processing))
+		findings := q.account(strings.Fields(c.waiting), strings.Fields(c.processing))
 		for _, f := range findings {
 			got += f.Rule
 		}

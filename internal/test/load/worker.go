@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/distributedstorage/ds/internal/test/history"
 	"github.com/distributedstorage/ds/internal/test/payload"
@@ -55,17 +55,13 @@ func (o Options) hot(n int) string { return fmt.Sprintf("%shot-%d", o.Prefix, n)
 
 // Run generates load until ctx is done. Half of the writes go to keys that are written only once, so that
 // no later write can hide a loss. The other half go to the hot keys.
-func Run(ctx context.Context, o Options, recorder *history.Recorder) error {
-	var workers errgroup.Group
+func Run(ctx context.Context, o Options, recorder *history.Recorder) {
+	var workers sync.WaitGroup
 	for i := range o.Workers {
 		w := newWorker(o, recorder, i, i%o.Databases)
-		workers.Go(func() error {
-			defer w.client.Close()
-			w.run(ctx)
-			return nil
-		})
+		workers.Go(func() { w.run(ctx) })
 	}
-	return workers.Wait()
+	workers.Wait()
 }
 
 // Fill writes the read-only keys. Every write must be acknowledged.
@@ -89,7 +85,7 @@ func Fill(o Options, recorder *history.Recorder) error {
 func newWorker(o Options, recorder *history.Recorder, name, database int) *worker {
 	w := &worker{
 		o: o, database: database, log: recorder.Log(), clock: recorder,
-		rng: rand.New(rand.NewPCG(o.Seed, uint64(name))), name: name,
+		rng: rand.New(rand.NewPCG(o.Seed, uint64(name))),
 	}
 	if o.Retry {
 		w.client = redis.NewClient(&redis.Options{Addr: o.Address, DB: database, Dialer: dialAny})
@@ -102,7 +98,6 @@ func newWorker(o Options, recorder *history.Recorder, name, database int) *worke
 // worker is one goroutine's client.
 type worker struct {
 	o        Options
-	name     int
 	database int
 	client   *redis.Client
 	log      *history.Log
@@ -113,6 +108,7 @@ type worker struct {
 }
 
 func (w *worker) run(ctx context.Context) {
+	defer w.client.Close()
 	pace := time.NewTicker(time.Second / time.Duration(w.o.Rate))
 	defer pace.Stop()
 	for {
@@ -131,7 +127,7 @@ func (w *worker) step() {
 	w.count++
 	switch n := w.rng.IntN(100); {
 	case n < 30:
-		key := fmt.Sprintf("%sonce-%d-%d", w.o.Prefix, w.name, w.count)
+		key := fmt.Sprintf("%sonce-%d-%d", w.o.Prefix, w.log.Client(), w.count)
 		w.once = append(w.once[max(0, len(w.once)-63):], key)
 		w.write(key)
 	case n < 55:

@@ -1,10 +1,15 @@
 package testbed
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
+	"syscall"
+
+	"github.com/distributedstorage/ds/internal/test/load"
 )
 
 // Binaries holds the paths of the executables under test.
@@ -30,4 +35,25 @@ func Build(dir string, race bool) (Binaries, error) {
 // BinariesIn returns the paths of the binaries in dir.
 func BinariesIn(dir string) Binaries {
 	return Binaries{filepath.Join(dir, "router"), filepath.Join(dir, "server"), filepath.Join(dir, "dsctl")}
+}
+
+// WithBinaries calls use with a temporary directory, which it removes afterwards, and with the binaries in
+// the directory bin. If bin is empty, it builds them. SIGINT, SIGTERM and SIGHUP cancel the context.
+func WithBinaries(bin string, use func(ctx context.Context, b Binaries, dir string) error) error {
+	load.SilenceRedisLog()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a closed stdout must not prevent the cleanup
+	dir, err := os.MkdirTemp("", "ds-testbed-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	binaries := BinariesIn(bin)
+	if bin == "" {
+		if binaries, err = Build(dir, false); err != nil {
+			return err
+		}
+	}
+	return use(ctx, binaries, dir)
 }

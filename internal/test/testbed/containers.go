@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -96,6 +98,7 @@ func (s *Containers) loadContainerIDs(ctx context.Context) error {
 	for line := range strings.Lines(list) {
 		service, id, _ := strings.Cut(strings.TrimSpace(line), " ")
 		s.ids[service] = id
+		s.watchCPUWait(ctx, service)
 	}
 	return nil
 }
@@ -112,22 +115,11 @@ func (s *Containers) Compose(ctx context.Context, args ...string) (string, error
 	return run(ctx, s.dir, s.env, s.compose[0], append(whole, args...)...)
 }
 
-// down removes the containers and the network, and optionally the volumes.
-func (s *Containers) down(ctx context.Context, volumes bool) error {
-	args := []string{"down", "--remove-orphans", "-t", "15"}
-	if volumes {
-		args = append(args, "-v")
-	}
-	_, err := s.Compose(ctx, args...)
-	return err
-}
-
 // Destroy kills the containers and removes everything that the project created. After AttachContainers, it
 // removes only the saved volumes and helper binaries.
 func (s *Containers) Destroy(ctx context.Context) (err error) {
 	if s.Project != "" {
-		_, _ = s.Compose(ctx, "kill") // fails when nothing runs
-		err = s.down(ctx, true)
+		_, err = s.Compose(ctx, "down", "--remove-orphans", "--volumes", "-t", "0")
 	}
 	for _, volume := range s.saved {
 		_, removeErr := docker(ctx, "volume", "rm", "-f", volume)
@@ -155,7 +147,15 @@ func (s *Containers) Crash(ctx context.Context, service string) error {
 
 // Start starts a killed or stopped container on its existing volume.
 func (s *Containers) Start(ctx context.Context, service string) error {
+	defer s.watchCPUWait(ctx, service)
 	return s.runDocker(ctx, service, "start")
+}
+
+// watchCPUWait makes the clock exclude the waits of a container's process, if this host can see it.
+func (s *Containers) watchCPUWait(ctx context.Context, service string) {
+	if pid, ok := s.hostPID(ctx, service); ok {
+		watchCPUWait(pid)
+	}
 }
 
 // Stop stops a container gracefully.
@@ -190,11 +190,5 @@ func (s *Containers) Logs(ctx context.Context, w io.Writer, service string, line
 	return cmd.Run()
 }
 
-// Services returns the project's service names in no particular order.
-func (s *Containers) Services() []string {
-	var all []string
-	for service := range s.ids {
-		all = append(all, service)
-	}
-	return all
-}
+// Services returns the project's service names, sorted.
+func (s *Containers) Services() []string { return slices.Sorted(maps.Keys(s.ids)) }

@@ -60,11 +60,3 @@ func (p *Program) PeakMemory() (int, error) {
 	}
 	return kib << 10, nil
 }
-
-// BinariesOrBuild returns the binaries in the directory bin. If bin is empty, it builds them into scratch.
-func BinariesOrBuild(bin, scratch string) (Binaries, error) {
-	if bin != "" {
-		return BinariesIn(bin), nil
-	}
-	return Build(scratch, false)
-}

@@ -26,23 +26,33 @@ const (
 // Metrics are the samples of a /metrics page by name, summed over their labels.
 type Metrics map[string]float64
 
-// ScrapeMetrics fetches and parses http://address/metrics.
-func ScrapeMetrics(ctx context.Context, address string) (Metrics, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/metrics", nil)
+var opsClient = http.Client{Timeout: 2 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+
+// Fetch returns the HTTP status and body of an ops route. Without a response, it returns 0 and the error.
+func Fetch(ctx context.Context, address, route string) (status int, body string) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+route, nil)
 	if err != nil {
-		return nil, err
+		return 0, err.Error()
 	}
-	response, err := http.DefaultClient.Do(request)
+	response, err := opsClient.Do(request)
 	if err != nil {
-		return nil, err
+		return 0, err.Error()
 	}
 	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s: %s", request.URL, response.Status)
+	text, err := io.ReadAll(response.Body)
+	if err != nil {
+		return 0, err.Error()
 	}
-	return readMetrics(response.Body)
+	return response.StatusCode, string(text)
+}
+
+// ScrapeMetrics fetches and parses http://address/metrics.
+func ScrapeMetrics(ctx context.Context, address string) (Metrics, error) {
+	status, body := Fetch(ctx, address, "/metrics")
+	if status != http.StatusOK {
+		return nil, fmt.Errorf("%s/metrics: status %d: %s", address, status, body)
+	}
+	return readMetrics(strings.NewReader(body))
 }
 
 // readMetrics reads Prometheus' text format.

@@ -28,8 +28,12 @@ func (s *Containers) Starve(ctx context.Context, service string) error {
 		if err := s.Start(ctx, service); err != nil {
 			return err
 		}
-		if died, err := s.diesWithin(ctx, service, oomTimeout); died || err != nil {
-			return err
+		err := Until(ctx, oomTimeout, service+" dies", func(ctx context.Context) (bool, string) {
+			died, err := s.Died(ctx, service)
+			return died, fmt.Sprint(err)
+		})
+		if err == nil {
+			return nil
 		}
 	}
 	return fmt.Errorf("%s was not OOM-killed with %d MiB of memory", service, starvationLimits[len(starvationLimits)-1]>>20)
@@ -47,16 +51,6 @@ func (s *Containers) RestoreMemory(ctx context.Context, service string) error {
 func (s *Containers) setMemoryLimit(ctx context.Context, service string, bytes int) error {
 	amount := fmt.Sprint(bytes)
 	return s.runDocker(ctx, service, "update", "--memory", amount, "--memory-swap", amount)
-}
-
-// diesWithin polls Died until it reports true or the time limit expires.
-func (s *Containers) diesWithin(ctx context.Context, service string, limit time.Duration) (bool, error) {
-	for begin := time.Now(); time.Since(begin) < limit; {
-		if died, err := s.Died(ctx, service); died || err != nil {
-			return died, err
-		}
-	}
-	return false, nil
 }
 
 // Died reports whether the process has exited on its own or was OOM-killed since it was last started

@@ -1,10 +1,13 @@
 package testbed
 
 import (
+	"context"
+	"fmt"
 	"net/http"
 	"slices"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/test/load"
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
@@ -38,14 +41,33 @@ func setDrop(p *faultproxy.Proxy, up, down bool) {
 
 // Leader returns the first router that reports itself as leader, or nil.
 func (s *Processes) Leader() *Program {
-	client := http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
 	for _, p := range s.Routers {
-		if answer, err := client.Get("http://" + p.Flag("--ops") + "/leads"); err == nil {
-			answer.Body.Close()
-			if answer.StatusCode == http.StatusOK {
-				return p
-			}
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second) // the router may be paused
+		status, _ := Fetch(ctx, p.Flag("--ops"), "/leads")
+		if cancel(); status == http.StatusOK {
+			return p
 		}
 	}
 	return nil
+}
+
+// WaitForLeader waits until a router leads, and returns it.
+func (s *Processes) WaitForLeader(ctx context.Context) (leader *Program, err error) {
+	err = Until(ctx, WaitTimeout, "a router leads", func(context.Context) (bool, string) {
+		leader = s.Leader()
+		return leader != nil, "none does"
+	})
+	return leader, err
+}
+
+// MoveLead transfers leadership to router n, and waits until it leads.
+func (s *Processes) MoveLead(ctx context.Context, n int) error {
+	db := load.Client(s.Clients(), 0)
+	defer db.Close()
+	return Until(ctx, WaitTimeout, fmt.Sprintf("router %d leads", n), func(ctx context.Context) (bool, string) {
+		if leader := s.Leader(); leader == nil || leader == s.Routers[n] {
+			return leader != nil, "none does"
+		}
+		return false, db.Do(ctx, "DS", "LEAD", n).String()
+	})
 }

@@ -1,6 +1,7 @@
 package faultproxy
 
 import (
+	"bytes"
 	"encoding/binary"
 	"io"
 	"net"
@@ -51,10 +52,9 @@ func (p *pump) run() {
 
 func (p *pump) read() {
 	rules, _, _ := p.d.get()
-	for {
-		data := make([]byte, readBytes)
-		n, err := p.from.Read(data)
-		data = data[:n]
+	for buffer := make([]byte, readBytes); ; {
+		n, err := p.from.Read(buffer)
+		data := bytes.Clone(buffer[:n])
 		if rules.Frames != nil {
 			data = p.transformFrames(data, rules.Frames)
 		}

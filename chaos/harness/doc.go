@@ -1,2 +1,0 @@
-// Package harness provides the setup that the mixed and soak commands share.
-package harness

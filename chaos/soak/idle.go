@@ -31,15 +31,14 @@ func (s *settings) runIdle(ctx context.Context, b testbed.Binaries, dir string) 
 func (f *filledStore) waitForFirstPass(ctx context.Context) error {
 	began, limit := time.Now(), waitTimeout+time.Duration(len(f.slots))*time.Millisecond
 	var passes float64
-	for passes == 0 && time.Since(began) < limit && load.Sleep(ctx, time.Second) {
-		var err error
-		if passes, err = f.scrapeLeader(ctx, "ds_page_collector_passes_total"); err != nil {
-			return err
-		}
-	}
+	var err error
+	_ = testbed.Until(ctx, limit, "the collector has made a pass", func(ctx context.Context) (bool, string) {
+		passes, err = f.scrapeLeader(ctx, "ds_page_collector_passes_total")
+		return passes > 0, ""
+	})
 	fmt.Printf("the collector has made %.0f passes after %.0f s\n", passes, time.Since(began).Seconds())
 	load.Sleep(ctx, freeWithin)
-	return ctx.Err()
+	return errors.Join(err, ctx.Err())
 }
 
 // compareIdleCost measures both stores at the same time, so that a busy machine affects them alike.

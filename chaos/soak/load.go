@@ -37,13 +37,14 @@ type tally struct {
 }
 
 func (t *tally) record(began time.Time, err error) {
+	took := time.Since(began)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if err != nil && !errors.Is(err, redis.Nil) {
 		t.failed, t.lastError = t.failed+1, err
 		return
 	}
-	t.latencies = append(t.latencies, time.Since(began).Seconds()*1000)
+	t.latencies = append(t.latencies, took.Seconds()*1000)
 	t.served, t.lastServed = t.served+1, testbed.Now()
 }
 

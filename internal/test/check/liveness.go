@@ -142,9 +142,9 @@ func (l Liveness) WorstWrites(ops []history.Operation, soon time.Duration) map[s
 	return worst
 }
 
-// Gaps returns the five longest intervals without a successful reply, longest first. Machine stalls are
+// LongestGap returns the longest interval without a successful reply. Machine stalls are
 // subtracted. If no operation succeeded, the time from the first call to the last is one such interval.
-func (l Liveness) Gaps(ops []history.Operation) []time.Duration {
+func (l Liveness) LongestGap(ops []history.Operation) (longest time.Duration) {
 	var answered []int64
 	for _, op := range ops {
 		if op.Outcome == history.OK {
@@ -156,13 +156,11 @@ func (l Liveness) Gaps(ops []history.Operation) []time.Duration {
 		answered = []int64{slices.MinFunc(ops, byInvoke).Invoke, slices.MaxFunc(ops, byInvoke).Invoke}
 	}
 	slices.Sort(answered)
-	list := []time.Duration{0}
 	for i := 1; i < len(answered); i++ {
 		gap := Span{answered[i-1], answered[i]}
-		list = append(list, time.Duration(gap.To-gap.From)-l.stallTime(gap))
+		longest = max(longest, time.Duration(gap.To-gap.From)-l.stallTime(gap))
 	}
-	slices.SortFunc(list, func(a, b time.Duration) int { return cmp.Compare(b, a) })
-	return list[:min(5, len(list))]
+	return longest
 }
 
 // stallTime returns how long the machine was stalled during an interval.

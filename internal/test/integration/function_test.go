@@ -14,6 +14,7 @@ import (
 // TestCodeAndSwapsOutliveTheRouter kills the router, or the leader of three, right after each reply to a
 // change of the libraries, the loaded scripts or the database numbers.
 func TestCodeAndSwapsOutliveTheRouter(t *testing.T) {
+	t.Parallel()
 	t.Run("one router", func(t *testing.T) {
 		runScenario(t, func(s *scenario) {
 			changeAndKill(s, func() {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -53,6 +52,7 @@ func sized(small, whole int) int {
 //
 // Without a reply budget, 20 clients that never read cost 913 MiB.
 func TestHostileClients(t *testing.T) {
+	t.Parallel()
 	for _, h := range []abuse{
 		{"garbage without a line end", 32, func(s *scenario) func() { return s.sendGarbage([]byte("x"), "too big inline request") }},
 		{"garbage", 32, func(s *scenario) func() { return s.sendGarbage([]byte("*3\r\n$-7\r\n"), "invalid bulk length") }},
@@ -75,19 +75,20 @@ func TestHostileClients(t *testing.T) {
 // measureAbuse logs memory and latency under an abuse, and fails if they exceed the bounds.
 func (s *scenario) measureAbuse(h abuse) {
 	s.Helper()
-	before, calm := s.rss(), s.latency()
+	write := func(i int) { must(s.T, s.client.Set(s.ctx, fmt.Sprint("neighbour-", i), "x", 0).Err()) }
+	before := s.rss()
+	calm, _ := s.measureMedian("writes before", sized(100, 300), write)
 	stopWatching := s.watchPeak(5*time.Millisecond, s.rss)
 	end := h.do(s)
-	during := s.latency()
+	_, during := s.measureMedian("writes meanwhile", sized(100, 300), write)
 	peak := max(before, stopWatching())
 	end()
-	s.Logf("router RSS %d MiB before, %d at the peak, %d after; neighbours' latency p50 %v, p99 %v before, p50 %v, p99 %v meanwhile",
-		before>>20, peak>>20, s.rss()>>20, calm[0], calm[1], during[0], during[1])
+	s.Logf("router RSS %d MiB before, %d at the peak, %d after", before>>20, peak>>20, s.rss()>>20)
 	if cost := (peak - before) >> 20; cost > h.maxMiB {
 		s.Errorf("it cost the router %d MiB, more than %d", cost, h.maxMiB)
 	}
-	if during[0] > 20*calm[0]+50*time.Millisecond {
-		s.Errorf("half of the neighbours' operations took %v, against %v before", during[0], calm[0])
+	if during > 20*calm+50*time.Millisecond {
+		s.Errorf("half of the neighbours' operations took %v, against %v before", during, calm)
 	}
 }
 
@@ -95,19 +96,6 @@ func (s *scenario) measureAbuse(h abuse) {
 func (s *scenario) rss() int {
 	_, resident, _, _ := s.Router.Memory() // 0 if it has exited
 	return resident
-}
-
-// latency returns the p50 and p99 of a well-behaved client's writes.
-func (s *scenario) latency() [2]time.Duration {
-	s.Helper()
-	var took []time.Duration
-	for i := range 300 {
-		began := time.Now()
-		must(s.T, s.client.Set(s.ctx, fmt.Sprintf("neighbour-%d", i), "x", 0).Err())
-		took = append(took, time.Since(began))
-	}
-	slices.Sort(took)
-	return [2]time.Duration{took[150].Round(time.Microsecond), took[297].Round(time.Microsecond)}
 }
 
 func (s *scenario) dial() *net.TCPConn {
@@ -205,18 +193,13 @@ func (s *scenario) neverReads(clients, values, size int) func() {
 		must(s.T, err)
 		conns = append(conns, conn)
 	}
-	var took []time.Duration
-	for range 100 {
-		began := time.Now()
+	s.measureMedian("reads of the value meanwhile", 100, func(int) {
 		got, err := s.read(db, "value")
 		must(s.T, err)
 		if len(got) != size {
 			s.Fatalf("a neighbour got %d of %d bytes", len(got), size)
 		}
-		took = append(took, time.Since(began))
-	}
-	slices.Sort(took)
-	s.Logf("a neighbour that takes %d of the values meanwhile: p50 %v, p99 %v", len(took), took[50].Round(time.Microsecond), took[98].Round(time.Microsecond))
+	})
 	return func() {
 		for _, conn := range conns {
 			conn.Close()

@@ -45,6 +45,7 @@ func (s *scenario) awaitJournal(what string, f func(client.Convergence) bool) {
 }
 
 func TestAllReplicasOfAKeyDown(t *testing.T) {
+	t.Parallel()
 	for _, order := range [][2]int{{0, 1}, {1, 0}} {
 		t.Run(fmt.Sprintf("back in order %d %d", order[0], order[1]), func(t *testing.T) {
 			runScenario(t, func(s *scenario) {

@@ -181,6 +181,7 @@ func manglers() []*mangler {
 // TestMangledFrames checks that a damaged frame in either direction closes the link and has no other
 // effect.
 func TestMangledFrames(t *testing.T) {
+	t.Parallel()
 	for n, up := range manglers() {
 		down := manglers()[n]
 		t.Run(up.name, func(t *testing.T) {

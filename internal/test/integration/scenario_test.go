@@ -3,10 +3,12 @@ package integration
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strconv"
@@ -109,8 +111,21 @@ func defineStore(t *testing.T, c testbed.Config) *scenario {
 func startStore(t *testing.T, b testbed.Binaries, routers int, settings ...string) *scenario {
 	t.Helper()
 	s := defineStore(t, testbed.Config{Binaries: b, Routers: routers, Proxied: true, Flags: slices.Concat(timings, settings)})
-	must(t, s.StartInSync(s.ctx))
+	if b == binaries {
+		s.skipBallast()
+	}
+	must(t, s.Start(s.ctx))
+	s.awaitInSync() // it also connects the client, before a fault can prevent that
 	return s
+}
+
+// skipBallast gives each router a sparse ballast file, which saves it from writing 128 MiB at its first start.
+// The tests of full disks remove the file, and so get a real one.
+func (s *scenario) skipBallast() {
+	for _, p := range s.Routers {
+		file := filepath.Join(p.Dir, "ballast")
+		must(s.T, errors.Join(os.Mkdir(p.Dir, 0o700), os.WriteFile(file, nil, 0o600), os.Truncate(file, 256<<20)))
+	}
 }
 
 // underLoad completes and runs a scenario, whose fault is inject. Then it checks the logs of the stopped store.

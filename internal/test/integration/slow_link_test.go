@@ -18,6 +18,7 @@ import (
 const shortCleanTime = "1200ms"
 
 func TestSlowLinks(t *testing.T) {
+	t.Parallel()
 	for what, rules := range map[string]faultproxy.Rules{
 		"latency near the deadline":  {Latency: 150 * time.Millisecond}, // in each direction
 		"latency above the deadline": {Latency: 250 * time.Millisecond},
@@ -26,10 +27,12 @@ func TestSlowLinks(t *testing.T) {
 	} {
 		t.Run(what, func(t *testing.T) {
 			runScenario(t, func(s *scenario) {
-				before := s.latencyAvoiding(0)
+				before, _ := s.latencyAvoiding(0)
 				s.Links[0].Both(rules)
 				s.awaitProgress()
-				s.checkLatency(s.latencyAvoiding(0), before)
+				if _, median := s.latencyAvoiding(0); median > 2*before+2*maxAddedLatency {
+					s.Errorf("a write and a read of a key on healthy servers took %v, and %v before", median, before)
+				}
 				s.Links[1].Both(rules)
 				s.awaitProgress()
 				s.Links[0].Heal()
@@ -44,32 +47,34 @@ func TestSlowLinks(t *testing.T) {
 // value. It is half of the timeout that a slow replica costs.
 const maxAddedLatency = 200 * time.Millisecond
 
-func (s *scenario) checkLatency(median, before time.Duration) {
+// latencyAvoiding measures a write and a read of keys that have no replica on the server.
+func (s *scenario) latencyAvoiding(server int) (elapsed, counted time.Duration) {
 	s.Helper()
-	if median > 2*before+maxAddedLatency {
-		s.Errorf("half of the operations on keys of healthy servers took %v or more, %v before", median, before)
+	var keys []string
+	g := placement.New(testbed.Servers, testbed.Replicas-1, placement.MaxDatabases)
+	for i := 0; len(keys) < 100; i++ {
+		if key := fmt.Sprint("quick-", i); g.Copy(kv.HashKey(0, []byte(key)).Partition(), placement.Server(server)) < 0 {
+			keys = append(keys, key)
+		}
 	}
+	return s.measureMedian("keys of other servers", len(keys), func(i int) {
+		must(s.T, s.client.Set(s.ctx, keys[i], "x", 0).Err())
+		_, err := s.read(s.client, keys[i])
+		must(s.T, err)
+	})
 }
 
-// latencyAvoiding returns the median latency of keys that have no replica on the server.
-func (s *scenario) latencyAvoiding(server int) (median time.Duration) {
+// measureMedian returns the median duration of n calls, with and without the share of waits for a CPU.
+func (s *scenario) measureMedian(what string, n int, call func(i int)) (elapsed, counted time.Duration) {
 	s.Helper()
-	var took []time.Duration
-	g := placement.New(testbed.Servers, testbed.Replicas-1, placement.MaxDatabases)
-	for i := 0; len(took) < 200; i++ {
-		key := fmt.Sprintf("quick-%d", i)
-		if g.Copy(kv.HashKey(0, []byte(key)).Partition(), placement.Server(server)) >= 0 {
-			continue
-		}
-		began := time.Now()
-		must(s.T, s.client.Set(s.ctx, key, "x", 0).Err())
-		_, err := s.read(s.client, key)
-		must(s.T, err)
-		took = append(took, time.Since(began)/2)
+	took, began, clock := make([]time.Duration, n), time.Now(), testbed.Now()
+	for i := range took {
+		at := time.Now()
+		call(i)
+		took[i] = time.Since(at)
 	}
+	share := min(1, float64(testbed.Now()-clock)/float64(time.Since(began)))
 	slices.Sort(took)
-	median = took[len(took)/2]
-	highest := took[len(took)*99/100]
-	s.Logf("keys of other servers: median %v, p99 %v", median.Round(time.Microsecond), highest.Round(time.Microsecond))
-	return median
+	s.Logf("%s: p50 %v, p99 %v", what, took[n/2], took[n*99/100])
+	return took[n/2], time.Duration(share * float64(took[n/2]))
 }

@@ -245,7 +245,7 @@ var ErrViolated = errors.New("the store has violated its guarantees")
 
 // judge logs the figures of a complete run, and returns its verdict.
 func (r *Run) judge() error {
-	if r.Gap = (check.Liveness{Stalls: r.Stalls}).Gaps(r.Operations)[0]; r.MaxGap > 0 && r.Gap > r.MaxGap {
+	if r.Gap = (check.Liveness{Stalls: r.Stalls}).LongestGap(r.Operations); r.MaxGap > 0 && r.Gap > r.MaxGap {
 		r.Findings = append(r.Findings, check.Finding{Rule: check.Live, Key: "(any)", Reason: fmt.Sprint("no request succeeded for ", r.Gap)})
 	}
 	acknowledged, sent := r.Recorder.Acknowledged(), 0

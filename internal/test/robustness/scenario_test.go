@@ -57,10 +57,9 @@ func (s *inProcess) Start(_ context.Context, service string) error {
 }
 
 // run runs a scenario in parallel with other tests. inject calls proceed to wait for more writes.
-func run(t *testing.T, s Scenario, config embed.RouterConfig, inject func(c *embedtest.Cluster, r *Run, proceed func())) (*Run, error) {
+func run(t *testing.T, s Scenario, inject func(c *embedtest.Cluster, r *Run, proceed func())) (*Run, error) {
 	t.Parallel()
-	config.Deadline, config.AwayAfter = 10*time.Second, 40*time.Second // a busy machine is no fault
-	c := embedtest.New(t, config)
+	c := embedtest.New(t, embed.RouterConfig{})
 	s.Store, s.Logf = Services{&inProcess{c}, c.Addr(), []string{router}}, t.Logf
 	s.Registers = load.Options{Seed: 1, Workers: 6, Rate: 100, HotKeys: 20, ReadOnly: 1, Databases: 2, MaxValue: 200}
 	s.Traffic = load.Traffic{Backlog: 100, Pause: 50 * time.Millisecond}
@@ -73,7 +72,7 @@ func run(t *testing.T, s Scenario, config embed.RouterConfig, inject func(c *emb
 
 // TestWalk runs the walk scenario of chaos without containers.
 func TestWalk(t *testing.T) {
-	_, err := run(t, Scenario{}, embed.RouterConfig{}, func(c *embedtest.Cluster, _ *Run, proceed func()) {
+	_, err := run(t, Scenario{}, func(c *embedtest.Cluster, _ *Run, proceed func()) {
 		c.KillServer(1)
 		proceed()
 		c.KillServer(2)
@@ -106,7 +105,7 @@ func TestEveryCheckerFails(t *testing.T) {
 		{5, []any{"INCRBY", "transfers:1", 9}, "NOGHOST transfers:1"},
 	}
 	s := Scenario{BackupPath: filepath.Join(t.TempDir(), "b.rdb"), MaxGap: time.Nanosecond}
-	r, err := run(t, s, embed.RouterConfig{}, func(c *embedtest.Cluster, r *Run, _ func()) {
+	r, err := run(t, s, func(c *embedtest.Cluster, r *Run, _ func()) {
 		r.StopLoad()
 		for _, d := range damages {
 			db := load.PatientClient(c.Addr(), d.database)
@@ -155,7 +154,7 @@ func TestLossIsNamed(t *testing.T) {
 // recovers from the servers, which never saw those writes.
 func TestLostBufferIsNamed(t *testing.T) {
 	var copies func(int, string) []int
-	r, err := run(t, Scenario{RegistersOnly: true}, embed.RouterConfig{}, func(c *embedtest.Cluster, r *Run, proceed func()) {
+	r, err := run(t, Scenario{RegistersOnly: true}, func(c *embedtest.Cluster, r *Run, proceed func()) {
 		copies = c.Copies
 		c.KillServer(0)
 		c.KillServer(1)

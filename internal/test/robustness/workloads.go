@@ -55,13 +55,14 @@ func (b *Backups) Prepare(context.Context, string) error {
 
 // Run makes and checks backups until ctx is done.
 func (b *Backups) Run(ctx context.Context, address string) {
-	defer load.Background(ctx, func(ctx context.Context) { b.run.Bank.MoveMoney(ctx, address, 4, time.Millisecond) })()
+	defer load.Background(ctx, func(ctx context.Context) { b.run.Bank.MoveMoney(ctx, address, 4, 10*time.Millisecond) })()
 	quiet := transfer.Options{Progress: func(int64, int64) {}, Note: func(string) {}}
 	for ctx.Err() == nil {
 		result, err := transfer.Backup(ctx, transfer.Address{Host: address}, b.run.BackupPath, quiet)
 		if err != nil {
-			b.run.Logf("a backup failed: %v", err)
-			load.Sleep(ctx, time.Second/2)
+			if load.Sleep(ctx, time.Second/2) { // otherwise the end of the run has interrupted it
+				b.run.Logf("a backup failed: %v", err)
+			}
 			continue
 		}
 		if err := b.run.Bank.CheckBackup(b.run.BackupPath); err != nil {

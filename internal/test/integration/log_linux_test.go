@@ -40,6 +40,7 @@ func (s *scenario) startDuplicate(number int, more ...string) *testbed.Program {
 		Name: "twin of " + s.Servers[number].Name, Binary: s.Servers[number].Binary, Dir: s.TempDir(),
 		Args: append(slices.Clone(s.Servers[number].Args), more...),
 	}
+	p.SetFlag("--ops", "127.0.0.1:0")
 	must(s.T, p.Start())
 	s.Cleanup(p.Kill)
 	return p

@@ -16,15 +16,10 @@ import (
 func TestNoReadWithoutFollowers(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	store, err := testbed.New(testbed.Config{Binaries: binaries, Dir: t.TempDir(), Routers: 3})
-	must(t, err)
-	defer store.Close()
+	store := defineStore(t, testbed.Config{Routers: 3})
+	store.skipBallast()
 	must(t, store.StartInSync(ctx))
-	var leader *testbed.Program
-	must(t, testbed.Until(ctx, waitTimeout, "a router leads", func(context.Context) (bool, string) {
-		leader = store.Leader()
-		return leader != nil, "none does"
-	}))
+	leader := store.leader()
 	client := redis.NewClient(&redis.Options{Addr: leader.Flag("--clients"), MaxRetries: -1, ReadTimeout: waitTimeout})
 	defer client.Close()
 	must(t, testbed.Retry(ctx, waitTimeout, "a write succeeds", func(ctx context.Context) error {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/distributedstorage/ds/client"
 	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/internal/sys/freeport"
 )
 
 // Limit is the timeout of every wait in this package. A healthy store never takes this long, so reaching it
@@ -66,6 +67,17 @@ func Idle(t testing.TB, cfg embed.RouterConfig) *Cluster {
 		cfg.Heartbeat = 50 * time.Millisecond
 	}
 	cfg.Killable = true
+	// A parallel test could take an ephemeral port while the router restarts, and get this cluster's servers.
+	for _, listen := range []*string{&cfg.Clients, &cfg.Servers} {
+		if *listen == "" {
+			addr, reservation, err := freeport.Reserve()
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { reservation.Close() })
+			*listen = addr.String()
+		}
+	}
 	c.cfg = cfg
 	c.router = embed.Router(cfg)
 	c.servers = make([]*embed.ServerNode, cfg.NumberOfServers)
@@ -102,7 +114,7 @@ func (c *Cluster) Dir(server int) string { return filepath.Join(c.dir, fmt.Sprin
 // StartRouter starts the router. After a restart it listens on the same addresses as before.
 func (c *Cluster) StartRouter() {
 	c.t.Helper()
-	// The ports are ephemeral, so an outgoing connection may briefly occupy one of them.
+	// If the configuration asks for port 0, an outgoing connection may briefly occupy the port.
 	c.Await("the router's ports are free", func(context.Context) error {
 		err := c.router.Start()
 		if err != nil && !errors.Is(err, syscall.EADDRINUSE) {

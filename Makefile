@@ -25,7 +25,8 @@ KUBE_PACKAGES = etcd-server containerd runc iptables iproute2 containernetworkin
 # The Debian packages of the test tiers, and those of all client libraries.
 PACKAGES_OF = $(shell sed -nE 's/.*packages: "([^"]+)".*/\1/p' internal/test/rediscompat/$(1))
 TIER_PACKAGES = gcc libc6-dev redis-server redis-tools strace tcl python3-redis php-cli php-redis libhiredis-dev \
-	chromium prometheus busybox-static ca-certificates iproute2 $(call PACKAGES_OF,applications_test.go)
+	chromium prometheus busybox-static ca-certificates iproute2 shellcheck pyflakes3 mypy eslint lua-check ruby \
+	$(call PACKAGES_OF,applications_test.go)
 CLIENT_PACKAGES = $(call PACKAGES_OF,clients_test.go) $(call PACKAGES_OF,failover_linux_test.go)
 
 help: # Lists the targets
@@ -67,9 +68,10 @@ test-all: lint # Runs the linters and all five tiers
 deps: # Installs the Debian packages that the tiers need, as root; CLIENTS=1 and KUBERNETES=1 add more
 	@deploy/needs.sh --install $(TIER_PACKAGES) $(if $(CLIENTS),$(CLIENT_PACKAGES)) $(if $(KUBERNETES),$(KUBE_PACKAGES))
 
-lint: lint-chart # Runs gofmt, vet, staticcheck, the repository's own rules and lint-chart
+lint: lint-chart # Runs gofmt, vet, staticcheck, the linters of scripts, the repository's own rules and lint-chart
 	@files=$$(gofmt -l $$(git ls-files -co --exclude-standard '*.go') </dev/null); \
 		test -z "$$files" || { echo run gofmt -w $$files >&2; exit 1; }
+	deploy/lint-scripts.sh
 	$(BUILD_ENV) go vet ./...
 	$(BUILD_ENV) go vet -C internal/test/kubernetes .
 	$(BUILD_ENV) go run $(STATICCHECK) ./...

@@ -25,7 +25,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [lint, test, test-sim]
+        target: [test, test-sim]
     steps:
       - uses: actions/checkout@v6
         with:
@@ -35,7 +35,7 @@ jobs:
           go-version: "1.26"
       - run: make ${{ matrix.target }}
 
-  # These tiers compare the store with Debian 12's Redis and client libraries, and their disk faults need
+  # These targets use Debian 12's linters, Redis and client libraries, and their disk faults need
   # the right to mount and to trace.
   debian:
     name: make ${{ matrix.target }}
@@ -47,7 +47,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-integration, test-compat]
+        target: [lint, test-integration, test-compat]
     steps:
       - uses: actions/checkout@v6
         with:

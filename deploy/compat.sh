@@ -43,9 +43,9 @@ drop_moves() { sed -E '\|changed from .*/internal/wire(\.[A-Za-z]+) to .*/intern
 check_api() {
 	say "the Go packages of $release"
 	for package in "${packages[@]}"; do
-		"$cache/apidiff" -incompatible "$old/$package/api" "$module/$package" | drop_moves | tee -a "$work/broken" || return
+		"$cache/apidiff" -incompatible "$old/$package/api" "$module/$package" | drop_moves | tee -a "$work/broken-$release" || return
 	done
-	[ ! -s "$work/broken" ]
+	[ ! -s "$work/broken-$release" ]
 }
 
 # The release's tests run in a separate module, like third-party code; those that import internal packages are
@@ -56,7 +56,9 @@ check_stories() {
 	say "examples and stories of $release, against the current packages"
 	local programs=$work/programs-$release skip='Large|FullServers' file
 	for file in embed/stories/*_test.go; do
-		if cmp -s "$file" "$old/$file"; then skip+=$(sed -nE 's/^func (Test\w+).*/|^\1$/p' "$file" | tr -d '\n'); fi
+		if diff -q -I '^//' -I 't.Parallel()' "$file" "$old/$file" &>/dev/null; then
+			skip+=$(sed -nE 's/^func (Test\w+).*/|^\1$/p' "$file" | tr -d '\n')
+		fi
 	done
 	# The caller tests this function's status, which disables set -e here.
 	mkdir -p "$programs/client" &&
@@ -67,13 +69,13 @@ check_stories() {
 	cp go.mod go.sum "$programs"
 	(
 		cd "$programs" && go mod edit -module programs && go work init . "$OLDPWD" &&
-			go test -count=1 -skip "$skip" ./...
+			go test -vet=off -count=1 -skip "$skip" ./...
 	)
 }
 
 check_processes() {
 	say "binaries of $release together with the current ones"
-	DS_LAST_RELEASE=$old go test -count=1 -run 'LastRelease|UpgradeAndBack' ./internal/test/integration
+	DS_LAST_RELEASE=$old go test -vet=off -count=1 -run 'LastRelease|UpgradeAndBack' ./internal/test/integration
 }
 
 mkdir -p "$cache"
@@ -83,22 +85,25 @@ trap 'rm -rf "$work"' EXIT
 
 check_samples() {
 	say "sample volumes of each format"
-	go test -count=1 -run 'VolumesOfAllFormats|SampleOfThreeRouters' ./embed/stories ./internal/test/integration
+	go test -vet=off -count=1 -run 'VolumesOfAllFormats|SampleOfThreeRouters' ./embed/stories ./internal/test/integration
 }
 
 [[ " ${releases[*]}" == *" ${1:-0.1.0}:"* ]] || { echo "unknown release $1" >&2; exit 1; }
-failed=0
+# The tests mostly wait, so those of all releases run side by side.
+checks=()
 for entry in "${releases[@]}"; do
 	release=${entry%:*} commit=${entry#*:} old=$cache/${entry#*:}
 	[ "${1:-$release}" = "$release" ] || continue
 	[ -d "$old" ] || build_release
-	check_api || failed=1
-	# The process tests mostly wait, so the stories run in parallel with them.
-	check_processes >"$work/log" 2>&1 &
-	processes=$!
-	check_stories || failed=1
-	wait $processes || failed=1
-	cat "$work/log"
+	(
+		failed=0
+		for check in check_api check_stories check_processes; do $check || failed=1; done
+		exit $failed
+	) >"$work/log-$release" 2>&1 &
+	checks+=($!)
 done
-check_samples
+failed=0
+check_samples || failed=1
+for check in "${checks[@]}"; do wait "$check" || failed=1; done
+cat "$work"/log-*
 exit $failed

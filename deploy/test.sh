@@ -29,94 +29,59 @@ racetest() {
 	fi
 }
 
-# Many tests wait more than they compute, so more packages run at a time than there are cores. In a container
+# Many tests wait more than they compute, so more of them run at a time than there are cores. In a container
 # getconf counts the cores of the host, but macOS has no nproc.
-parallel=(-p $((2 * $(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN))))
+cores=$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
+parallel=(-p $((cores + 1)) -parallel $((2 * cores)))
 
-# The packages that start no container, browser or store process. This is an assignment because set -e ignores
-# a command substitution that fails in an argument.
-packages=$(go list -find ./... | grep -vE '/(e2e|internal/test/(integration|doctest|rediscompat|browser|bench))$')
-# The slowest packages start first, so that none of them runs alone at the end.
-slowest='/(stories|failover|migrate|transfer|valuelog|campaign)$'
-packages=$(grep -E "$slowest" <<<"$packages" && grep -vE "$slowest" <<<"$packages")
+# These are assignments because set -e ignores a command substitution that fails in an argument.
+all=$(go list -find -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | sed 's,^[^/]*/[^/]*/[^/]*,.,')
+# Each line is a directive, a package and, unless the directive is the package's, a test.
+directives=$(awk '/^\/\/test:/ { label = substr($1, 8); next }
+	label { dir = FILENAME; sub(/\/[^\/]*$/, "", dir); sub(/\(.*/, ""); print label, dir, ($1 == "func" ? $2 : ""); label = "" }' \
+	$(printf '%s/*.go ' $all))
 
-# Packages without concurrency, in which the race detector would find nothing. Add a new one here, or it
-# merely runs twice. If one of its tests needs a tool, also name it in tier_integration, because tier_unit skips that test.
-sequential='/(kv|command|coord|replica|pubsub|resp|raftcore|sys|blocksum|config|dump|health|valuecache|keydir|memstore'
-sequential+='|planted|sim|lint|bench|payload|account|mixed|report|schedule|soak|timeline)(/|$)'
+# marked prints the packages that have a directive, and tests the pattern for the tests that have it.
+marked() { awk -v label="^($1)$" '$1 ~ label && !$3 { print $2 }' <<<"$directives"; }
+tests() { echo "^($(awk -v label="^($1)$" '$1 ~ label && $3 { print $3 }' <<<"$directives" | paste -sd'|' -))$"; }
+# containing PATTERN PACKAGE... prints the packages whose source matches.
+containing() { grep -lE "$1" $(printf '%s/*.go ' "${@:2}") | sed 's,/[^/]*$,,' | uniq; }
+# with_tests prints the packages in which the pattern of tests matches.
+with_tests() { containing "^func $(tests "$1" | tr -d '^$')\(" $all; }
+except() { grep -vxF "$1"; }
 
-# Tests that move much data or scan a whole store many times, and their packages. They run in the integration tier,
-# without the race detector, which would take ten times as long. Smaller tests cover the same paths under it.
-large='^Test(LargestValues|KillInTheMiddleOfALargeValue|LargeValueIsOwed|ResizedStoreIsAdopted|AnswersAsRedisDoes'
-large+='|(Collections|Searches|Streams)AnswerAsRedisDoes|NotificationsMatchRedis|LargeSearches|SortLimits|SortIsAtomic'
-large+='|ManyFieldsExpireAtOnce|LargeBacklogIsReadInParts|Differential|DifferentialScripts|BackpressureFromSlowRouter'
-large+='|CompactionsLeaveSpaceOnAFullDisk|JournalOnADiskWithoutAFree(File|Byte)|CrashOfALargeStep'
-large+='|LargeSnapshotUnderWrites|CollectionsInEveryFormat|CollectionsFromOtherSources|CollectionsWithoutMembers'
-large+='|BackupOfBusyQueues|BackupFollowsPinnedCollections|CollectorKeepsAMovedCollection|FieldExpiry|ExactStreams'
-large+='|AppendOnlyFiles|ToAnotherStore|LibrariesThatCannotBeMoved|PayloadsInBothDirections)$'
-large_packages=(./embed/stories ./internal/router/journal ./internal/router/raftnode ./internal/server ./internal/frontend/respserver
-	./internal/datatools/transfer)
-
-# Tests in ./embed that need Prometheus. They run in the compat tier.
-prometheus='^Test(Alerts|Prometheus)'
+unit=$(except "$(marked 'large|processes|compat|e2e')" <<<"$all")
+concurrent=$(containing '^[[:space:]]+go [a-zA-Z.]+\(|"sync(/atomic)?"|goleak"|/ds/embed' $unit | except "$(marked norace)")
 
 tier_unit() {
 	section "unit tests, in-process stores, simulator scenarios, lint rules"
 	# With TEST_TOOLS=off the result does not depend on the programs that this machine has. The other tiers run
 	# the tests that need one.
-	TEST_TOOLS=off gotest "${parallel[@]}" -skip "$large" $packages
+	TEST_TOOLS=off gotest "${parallel[@]}" -skip "$(tests 'large|compat')" $unit
 }
 
 tier_integration() {
 	section "large data, the manual's commands, deployment scripts, portable sockets"
-	gotest "${parallel[@]}" -parallel 4 -run "$large" "${large_packages[@]}"
-	gotest "${parallel[@]}" -parallel 4 ./internal/test/doctest ./internal/test/bench ./internal/ops/config ./internal/datatools/migrate
+	gotest "${parallel[@]}" -run "$(tests large)" $(with_tests large)
+	gotest "${parallel[@]}" -skip "$(tests large)" $(marked large) $(containing 'test/difftest"' $unit | except "$concurrent")
 	gotest -tags portable ./internal/transport/netpoll
 
 	section "race detector"
-	racetest "${parallel[@]}" -skip "$large|$prometheus" $(grep -vE "$sequential|/migrate$" <<<"$packages")
-	# Each test of migrate scans whole stores, so only those with the most concurrency run again here.
-	racetest -run '^Test(CommandsAreAppliedExactlyOnce|LostLinkResumes|LiveCluster|StopDuringTheFirstScan)$' ./internal/datatools/migrate
+	racetest "${parallel[@]}" -skip "$(tests 'large|compat')" $concurrent
+	racetest "${parallel[@]}" -run "$(tests race)" $(with_tests race)
 
-	start_sim
 	section "mixed faults on real processes, a short run"
 	go run ./chaos/mixed --seed "${SEED:-1}" --duration 30s --backlog 20000
 
 	section "real processes"
-	gotest ./internal/test/integration
-}
-
-run_sim() {
-	go run ./internal/test/sim/run -quiet -seeds 2000
-	overlay=$(internal/test/planted/overlay.sh)
-	gotest -short -overlay "$overlay" -timeout 30m -run TestPlanted ./internal/test/sim ./internal/test/sim/campaign
-}
-
-# start_sim starts the sim tier in the background, if it is due later. The simulator has no clock, so it can
-# use the CPU time that tests on real processes leave over.
-start_sim() {
-	[[ " ${tiers[*]:next} " == *" sim "* ]] || return 0
-	sim_log=$(mktemp)
-	set -m # a process group of its own, which the trap can stop as a whole
-	run_sim >"$sim_log" 2>&1 </dev/null &
-	set +m
-	sim_pid=$!
-	trap 'kill -- -"$sim_pid" 2>/dev/null || true; rm -f "$sim_log"' EXIT
-	renice -n 19 -g "$sim_pid" >/dev/null || true # fails if the tier has already ended
+	gotest "${parallel[@]}" $(marked processes)
 }
 
 tier_sim() {
 	section "2,000 simulator seeds, and the planted bugs that a few seeds catch"
-	if [ -z "${sim_pid:-}" ]; then
-		run_sim
-		return
-	fi
-	local status=0
-	wait "$sim_pid" || status=$?
-	trap - EXIT
-	cat "$sim_log"
-	rm "$sim_log"
-	return "$status"
+	go run ./internal/test/sim/run -quiet -seeds 2000
+	overlay=$(internal/test/planted/overlay.sh)
+	gotest -short -overlay "$overlay" -timeout 30m -run TestPlanted ./internal/test/sim ./internal/test/sim/campaign
 }
 
 tier_compat() {
@@ -124,8 +89,8 @@ tier_compat() {
 	deploy/compat.sh
 
 	section "client libraries, job queues, browser, Prometheus"
-	racetest ./internal/test/rediscompat ./internal/test/browser
-	racetest -run "$prometheus" ./embed
+	racetest "${parallel[@]}" $(marked compat)
+	racetest "${parallel[@]}" -run "$(tests compat)" $(with_tests compat)
 
 	section "Redis' own tests"
 	if deploy/needs.sh tcl redis-tools apt; then
@@ -148,15 +113,13 @@ tier_e2e() {
 	go run ./chaos --no-build --seed "${SEED:-1}" --duration "${CHAOS_DURATION:-60s}"
 
 	section "e2e suite"
-	TEST_E2E=1 gotest ./e2e/...
+	TEST_E2E=1 gotest "${parallel[@]}" $(marked e2e)
 }
 
 tiers=("${@:?name a tier: unit, integration, sim, compat or e2e}")
 for tier in "${tiers[@]}"; do
 	declare -F "tier_$tier" >/dev/null || { echo "unknown tier: $tier" >&2; exit 2; }
 done
-next=0
 for tier in "${tiers[@]}"; do
-	next=$((next + 1))
 	"tier_$tier"
 done

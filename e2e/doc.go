@@ -8,4 +8,6 @@
 //
 //	DS_STREAM_ENTRIES=20000000 TEST_E2E=1 go test -v -timeout 1h -run StreamLarger ./e2e
 //	DS_LIST_JOBS=10000000 TEST_E2E=1 go test -v -timeout 1h -run ListLarger ./e2e
+//
+//test:e2e
 package e2e

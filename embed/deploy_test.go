@@ -27,6 +27,8 @@ import (
 )
 
 // TestAlerts checks with promtool that each alert fires when it should, and not earlier.
+//
+//test:compat
 func TestAlerts(t *testing.T) {
 	cmd := exec.Command(difftest.Need(t, "promtool", "prometheus"), "test", "rules", "alerts_test.yml")
 	cmd.Dir = "../deploy"
@@ -37,6 +39,8 @@ func TestAlerts(t *testing.T) {
 
 // TestPrometheus scrapes a store with a real Prometheus, and checks that every metric used by the alerts
 // and the dashboard exists.
+//
+//test:compat
 func TestPrometheus(t *testing.T) {
 	program := difftest.Need(t, "prometheus", "prometheus")
 	var named []string

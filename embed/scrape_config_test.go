@@ -7,6 +7,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/difftest"
 )
 
+//test:compat
 func TestPrometheusConfigurationIsValid(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), difftest.Need(t, "promtool", "prometheus"), "check", "config", "../deploy/prometheus.yml")
 	if out, err := cmd.CombinedOutput(); err != nil {

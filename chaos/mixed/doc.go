@@ -31,4 +31,6 @@
 // faults need root and strace; without them they are reported as skipped. A seed repeats the faults, but
 // not the timing. Logs, and after a violation the goroutines and metrics of each process, are in
 // chaos-report/mixed.
+//
+//test:norace
 package main

@@ -49,4 +49,6 @@
 // # Output
 //
 // Samples and logs are in chaos-report/soak. "go run ./chaos/soak --bin DIR" tests other binaries.
+//
+//test:norace
 package main

@@ -16,6 +16,7 @@ import (
 // A server without the secret connects with an empty data directory and the number of a server that is
 // down. It must be rejected, and the real server must be able to rejoin.
 func TestIntruderGetsNothing(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	c := embedtest.New(t, embed.RouterConfig{SecretFile: filepath.Join(dir, "secret")})
 	pairs := write(t, c, "value")

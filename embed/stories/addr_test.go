@@ -7,6 +7,7 @@ import (
 )
 
 func TestAddrSurvivesRouterRestart(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	addr := c.Addr()
 	set(t, c, 0, "k", "v")

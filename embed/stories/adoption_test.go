@@ -17,6 +17,7 @@ import (
 // After the router's data directory is lost, the new router refuses to serve until it is started with
 // Adopt.
 func TestLostRouterVolumeIsAdopted(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	pairs := write(t, c, "value")
 	c.StopRouter()
@@ -50,6 +51,7 @@ func TestLostRouterVolumeIsAdopted(t *testing.T) {
 // After an accidental FLUSHALL, the servers are restored from simultaneous backups. The router must be
 // wiped too, because its journal would replay the flush. docs/recovery.md describes the same procedure.
 func TestBackupIsRestoredAfterAFlush(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	pairs := write(t, c, "value")
 	c.StopAll()
@@ -80,6 +82,7 @@ func TestBackupIsRestoredAfterAFlush(t *testing.T) {
 // An adoption with the wrong geometry reports the correct one, and can be retried on the same data
 // directory.
 func TestAdoptionNamesTheGeometry(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	pairs := write(t, c, "value")
 	c.StopRouter()

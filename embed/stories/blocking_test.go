@@ -74,6 +74,7 @@ func (w worker) wantClosed(t *testing.T) {
 }
 
 func TestBlockingCommands(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	db, ctx := rawClient(t, c), testContext(t)
 	do := func(want string, args ...any) {
@@ -127,6 +128,7 @@ func TestBlockingCommands(t *testing.T) {
 
 // Blocked workers keep their positions while servers are down and replicas move.
 func TestBlockedWorkersOutlastResizeAndOutage(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	db, ctx := rawClient(t, c), testContext(t)
 	var workers []worker

@@ -15,6 +15,7 @@ import (
 // Client-side caching never returns a value older than an acknowledged write, even while readers keep
 // refilling the cache and a server restarts.
 func TestClientSideCacheIsNeverStale(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	addr := c.Router().ClientsAddr()
 	cached, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{addr}, ForceSingleClient: true, PipelineMultiplex: -1})
@@ -84,6 +85,7 @@ func TestClientSideCacheIsNeverStale(t *testing.T) {
 // A write that a crashed router sent to one server only takes effect when that server returns. No command
 // announces it, so clients must drop what they have cached in the meantime.
 func TestServerThatMissedARouterCrashInvalidatesCaches(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	ctx := testContext(t)
 	writer := redis.NewClient(&redis.Options{Addr: c.Addr()})

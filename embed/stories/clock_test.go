@@ -13,6 +13,7 @@ import (
 
 // The wall clock jumps 600 s ahead and back. TTLs must be unaffected before, during and after the jump.
 func TestWallClockLeaps(t *testing.T) {
+	t.Parallel()
 	var ahead atomic.Int64 // seconds
 	wall := func() time.Time { return time.Now().Add(time.Duration(ahead.Load()) * time.Second) }
 	c := embedtest.New(t, embed.RouterConfig{WallClock: wall})

@@ -30,6 +30,7 @@ func redisClient(t *testing.T, c *embedtest.Cluster) *redis.Client {
 
 // Pages count toward maxmemory, and eviction takes only as many large collections as it must.
 func TestCacheOfLargeCollections(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	db, ctx := redisClient(t, c), testContext(t)
 	const maxMemory, fitting = 2 << 20, 20
@@ -51,6 +52,7 @@ func TestCacheOfLargeCollections(t *testing.T) {
 }
 
 func TestQueueIsDrainedAboveMaxMemory(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	db, ctx := redisClient(t, c), testContext(t)
 	queue := jobs(2000)
@@ -79,6 +81,7 @@ func TestQueueIsDrainedAboveMaxMemory(t *testing.T) {
 }
 
 func TestScanByType(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	db, ctx := redisClient(t, c), testContext(t)
 	for _, words := range [][]any{
@@ -99,6 +102,7 @@ func TestScanByType(t *testing.T) {
 // Collections keep their types and pages when they pass through the journal, a hint and the refill of an
 // empty server. The list's pages are longer than MaxValue.
 func TestCollectionsAreRepaired(t *testing.T) {
+	t.Parallel()
 	const maxValue = 40 << 10
 	c := embedtest.New(t, embed.RouterConfig{MaxValue: maxValue})
 	db, ctx := redisClient(t, c), testContext(t)

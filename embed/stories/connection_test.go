@@ -12,6 +12,7 @@ import (
 )
 
 func TestReconnectOfAServer(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	pairs := write(t, c, "value")
 	for range 3 {
@@ -24,6 +25,7 @@ func TestReconnectOfAServer(t *testing.T) {
 
 // Servers and clients reconnect automatically after the router restarts.
 func TestReconnectOfTheRouter(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	pairs := write(t, c, "value")
 	c.StopRouter()
@@ -52,6 +54,7 @@ func TestReconnectOfTheRouter(t *testing.T) {
 }
 
 func TestServersBeforeTheRouter(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	pairs := write(t, c, "value")
 	c.StopAll()
@@ -63,6 +66,7 @@ func TestServersBeforeTheRouter(t *testing.T) {
 }
 
 func TestWrongVolumeIsRefused(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	pairs := write(t, c, "value")
 	c.StopServer(0, 1)
@@ -80,6 +84,7 @@ func TestWrongVolumeIsRefused(t *testing.T) {
 }
 
 func TestTakenNumberIsRefused(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	pairs := write(t, c, "value")
 	second := embed.Server(embed.ServerConfig{Router: c.Router().ServersAddr(), Number: 0, Data: t.TempDir()})
@@ -97,6 +102,7 @@ func TestTakenNumberIsRefused(t *testing.T) {
 }
 
 func TestOtherClusterIsRefused(t *testing.T) {
+	t.Parallel()
 	one, two := start(t), start(t)
 	write(t, one, "one")
 	pairs := write(t, two, "two")
@@ -116,6 +122,7 @@ func TestOtherClusterIsRefused(t *testing.T) {
 }
 
 func TestClientBeforeTheRouter(t *testing.T) {
+	t.Parallel()
 	c := embedtest.Idle(t, embed.RouterConfig{})
 	c.StartRouter()
 	c.StopRouter() // the router's address is now known

@@ -9,11 +9,13 @@ import (
 )
 
 func TestSetAndGet(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	c.AssertEverywhere(write(t, c, "value")...)
 }
 
 func TestEarlyCorrection(t *testing.T) {
+	t.Parallel()
 	for name, stop := range map[string]func(*embedtest.Cluster, ...int){
 		"stopped": (*embedtest.Cluster).StopServer, "killed": (*embedtest.Cluster).KillServer,
 	} {
@@ -41,6 +43,7 @@ func TestEarlyCorrection(t *testing.T) {
 // A server silently loses a key. The sweep detects the difference but is configured not to repair it, so a
 // read does: late correction (read repair).
 func TestLateCorrection(t *testing.T) {
+	t.Parallel()
 	c := embedtest.New(t, embed.RouterConfig{Sweep: embed.SweepCompare})
 	pairs := write(t, c, "value")
 	lost := pairs[0]
@@ -63,6 +66,7 @@ func TestLateCorrection(t *testing.T) {
 }
 
 func TestSweepRepairsWhatNobodyReads(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	pairs := write(t, c, "value")
 	c.AwaitConverged()
@@ -80,6 +84,7 @@ func TestSweepRepairsWhatNobodyReads(t *testing.T) {
 }
 
 func TestDeleteWhileACopyIsAway(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	key := c.Key(0, 2, 0)
 	set(t, c, 0, key, "value")

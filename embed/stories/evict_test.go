@@ -15,6 +15,7 @@ import (
 // restarted. Replicas converge and subscribers are notified of evictions. With noeviction, writes are
 // rejected.
 func TestCacheThatEvicts(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	db := redis.NewClient(&redis.Options{Addr: c.Router().ClientsAddr(), MaxRetries: -1})
 	defer db.Close()
@@ -68,6 +69,7 @@ func TestCacheThatEvicts(t *testing.T) {
 
 // OBJECT FREQ counts the reads that the router serves from its cache, and writes that it batches.
 func TestFrequencyCountsEveryAccess(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	db := redis.NewClient(&redis.Options{Addr: c.Router().ClientsAddr()})
 	defer db.Close()

@@ -61,6 +61,7 @@ func (e *keyspaceEvents) expect(want map[string]string) {
 
 // A key that was written before the event was enabled gets it too, in the database that holds it by then.
 func TestKeysOlderThanTheSettingExpireWithAnEvent(t *testing.T) {
+	t.Parallel()
 	rdb, ctx := rawClient(t, start(t)), testContext(t)
 	for ttl := 250 * time.Millisecond; ; ttl *= 2 { // until the TTL outlasts the preparation
 		e, want, tx := subscribeToKeyspace(t, rdb, ""), map[string]string{}, rdb.TxPipeline()
@@ -88,6 +89,7 @@ func TestKeysOlderThanTheSettingExpireWithAnEvent(t *testing.T) {
 
 // A write that replaces an expired key publishes "expired" first, although SET and MSET don't read the key.
 func TestExpiredPrecedesTheEventOfAnOverwrite(t *testing.T) {
+	t.Parallel()
 	rdb, ctx := rawClient(t, start(t)), testContext(t)
 	e, want := subscribeToKeyspace(t, rdb, "K$x"), map[string]string{}
 	// Active expiry deletes at most 1,024 keys at a time, so the commands overtake it on the others.

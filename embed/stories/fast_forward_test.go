@@ -14,6 +14,7 @@ import (
 )
 
 func TestFastForward(t *testing.T) {
+	t.Parallel()
 	c := embedtest.New(t, embed.RouterConfig{Password: "secret", Databases: 20})
 	ctx := testContext(t)
 	for _, n := range []int{0, 19} {
@@ -76,6 +77,7 @@ func (r *fatalRecorder) wantFatal(want string, f func()) {
 }
 
 func TestFastForwardFailsIfKeysAreUnreachable(t *testing.T) {
+	t.Parallel()
 	r := &fatalRecorder{TB: t}
 	c := embedtest.New(r, embed.RouterConfig{})
 	c.StopServer(0, 1)

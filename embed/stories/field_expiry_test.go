@@ -29,6 +29,7 @@ func expectReply(t *testing.T, rdb *redis.Client, command, want string) {
 
 // A hash goes with its last field, although its own TTL is absent or longer. Subscribers learn of each step.
 func TestHashEndsWithItsLastField(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	rdb, ctx := rawClient(t, c), testContext(t)
 	check(t, rdb.ConfigSet(ctx, "notify-keyspace-events", "Khgx").Err())
@@ -69,6 +70,7 @@ func TestHashEndsWithItsLastField(t *testing.T) {
 
 // A client gets an invalidation when a field of a hash that it has cached expires.
 func TestExpiredFieldInvalidatesCaches(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	rdb, r := rawClient(t, c), (*bufio.Reader)(nil)
 	expectReply(t, rdb, "hset h a 1", "1")
@@ -85,6 +87,7 @@ func TestExpiredFieldInvalidatesCaches(t *testing.T) {
 }
 
 func TestSnapshotAndFastForwardOfExpiringFields(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	rdb, ctx := redis.NewClient(&redis.Options{Addr: c.Addr(), PoolSize: 1}), testContext(t)
 	defer rdb.Close()
@@ -125,6 +128,8 @@ func fillExpiringHash(t *testing.T, rdb *redis.Client, n int, at time.Time) {
 
 // Replies are exact while many fields are being purged, and a new router finishes the purge although no
 // client touches the key. With -v, the test logs the times.
+//
+//test:large
 func TestManyFieldsExpireAtOnce(t *testing.T) {
 	c, n := start(t), *expiringFields
 	rdb := redis.NewClient(&redis.Options{Addr: c.Addr(), ReadTimeout: embedtest.Limit})
@@ -174,6 +179,7 @@ func TestManyFieldsExpireAtOnce(t *testing.T) {
 }
 
 func TestInfoCountsExpiredFields(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	db := rawClient(t, c)
 	expectReply(t, db, "hset h stays 1 a 1 b 2", "3")

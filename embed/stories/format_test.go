@@ -31,6 +31,7 @@ var sample = flag.String("write", "", "write the volumes of a store as the sampl
 // (internal/sys/diskformat), testdata/volumes holds a store written by the first release with that format.
 // Never regenerate a sample: a failure here means that users' existing data can no longer be opened.
 func TestVolumesOfAllFormats(t *testing.T) {
+	t.Parallel()
 	if *sample != "" {
 		writeSample(t, filepath.Join("testdata", "volumes", *sample+".tar.zst"))
 	}

@@ -18,6 +18,7 @@ import (
 // The servers are filled until writes fail with Redis' OOM error. Reads, deletes and restarts still work,
 // and no acknowledged write is lost. After a flush the store accepts writes again.
 func TestFullServers(t *testing.T) {
+	t.Parallel()
 	c := embedtest.Idle(t, embed.RouterConfig{Ops: "127.0.0.1:0"})
 	c.LimitMemory(512 << 10)
 	c.StartRouter()

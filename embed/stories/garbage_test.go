@@ -37,6 +37,7 @@ func writeKeys(t *testing.T, rdb *redis.Client, kind, prefix string, n, kB int) 
 
 // Sessions of several times maxmemory come and go, and the live data stays below half of it.
 func TestGarbageEvictsAndRefusesNothing(t *testing.T) {
+	t.Parallel()
 	for _, name := range []string{
 		"allkeys-lru hash expired", "allkeys-lru hash overwritten", "noeviction hash expired", "noeviction string expired",
 	} {
@@ -66,6 +67,7 @@ func TestGarbageEvictsAndRefusesNothing(t *testing.T) {
 
 // A store that refuses writes accepts the one that follows a flush, even in the same pipeline.
 func TestWriteWorksAtOnceAfterAFlush(t *testing.T) {
+	t.Parallel()
 	rdb, ctx := rawClient(t, start(t)), testContext(t)
 	for _, flush := range [][]any{{"flushall"}, {"flushall", "async"}, {"flushdb"}} {
 		expectReply(t, rdb, "config set maxmemory 0", "OK")
@@ -97,6 +99,7 @@ func awaitRefusal(t *testing.T, rdb *redis.Client) {
 
 // The router learns the store's size along with a deletion, unless an earlier poll is still in flight.
 func TestWriteWorksAfterADeletion(t *testing.T) {
+	t.Parallel()
 	rdb, ctx := rawClient(t, start(t)), testContext(t)
 	for range 10 {
 		expectReply(t, rdb, "config set maxmemory 0", "OK")
@@ -113,6 +116,7 @@ func TestWriteWorksAfterADeletion(t *testing.T) {
 
 // A collection that keeps one member frees the space of the others without a further write.
 func TestDrainedCollectionsFreeTheirSpace(t *testing.T) {
+	t.Parallel()
 	const n = 300
 	c := start(t)
 	rdb, ctx := rawClient(t, c), testContext(t)
@@ -143,6 +147,7 @@ func TestDrainedCollectionsFreeTheirSpace(t *testing.T) {
 }
 
 func TestShortenedValuesFreeTheirSpace(t *testing.T) {
+	t.Parallel()
 	const n = 600
 	c := start(t)
 	rdb, ctx := rawClient(t, c), testContext(t)
@@ -162,6 +167,7 @@ func TestShortenedValuesFreeTheirSpace(t *testing.T) {
 
 // When a quarter of the data must go at once, the keys that the policy ranks last stay on every server.
 func TestLargeEvictionFollowsThePolicy(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	rdb, ctx := rawClient(t, c), testContext(t)
 	keys, pipe := writeKeys(t, rdb, "string", "key:", 400, 1), rdb.Pipeline()

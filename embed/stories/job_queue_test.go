@@ -23,6 +23,7 @@ return {id, redis.call('getdel', 'job:' .. id)}`
 // TestJobQueue runs 100 producers and 10 workers while a server is killed. No script may be refused, and each
 // job must be taken exactly once.
 func TestJobQueue(t *testing.T) {
+	t.Parallel()
 	const producers, workers, each = 100, 10, 6
 	store, ctx := start(t), testContext(t)
 	db := redis.NewClient(&redis.Options{Addr: store.Addr(), PoolSize: producers + workers, MaxRetries: -1, ReadTimeout: -1, ContextTimeoutEnabled: true})

@@ -13,6 +13,7 @@ import (
 )
 
 func TestSameKeyInSeveralDatabases(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	var pairs []embedtest.Pair
 	for db := range 16 {
@@ -23,6 +24,7 @@ func TestSameKeyInSeveralDatabases(t *testing.T) {
 }
 
 func TestNoSuchKeyAndAnswerNotArrived(t *testing.T) {
+	t.Parallel()
 	db := start(t).Client(0)
 	if _, err := db.Get("k"); !errors.Is(err, client.ErrNotArrived) {
 		t.Errorf("Get without SendGet: %v", err)
@@ -42,6 +44,7 @@ func TestNoSuchKeyAndAnswerNotArrived(t *testing.T) {
 }
 
 func TestKeysOfEachDatabase(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	want := map[int][]string{}
 	for db := range 3 {
@@ -76,6 +79,7 @@ func TestKeysOfEachDatabase(t *testing.T) {
 
 // When all replicas of some keys are down, SendGetKeys returns the reachable keys.
 func TestKeysThatCanBeSeenNow(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	hidden := set(t, c, 0, c.Key(0, 0, 0), "on 0 and 1")
 	seen := set(t, c, 0, c.Key(0, 1, 0), "on 1 and 2")
@@ -93,6 +97,7 @@ func TestKeysThatCanBeSeenNow(t *testing.T) {
 }
 
 func TestLengthLimits(t *testing.T) {
+	t.Parallel()
 	const maxKey, maxValue = 1 << 10, 1 << 20
 	c := embedtest.New(t, embed.RouterConfig{MaxKey: maxKey, MaxValue: maxValue})
 	db := c.Client(0)

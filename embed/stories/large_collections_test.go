@@ -78,6 +78,7 @@ const streamedJobs = 12_000
 // A long reply shows the list as of one moment and does not hold its key. Messages and later replies follow
 // it. The pages are deleted once it has been read.
 func TestLongReplyIsASnapshot(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	rdb, ctx := rawClient(t, c), testContext(t)
 	pushJobs(t, rdb, "jobs", streamedJobs)
@@ -96,6 +97,7 @@ func TestLongReplyIsASnapshot(t *testing.T) {
 
 // A long reply that cannot be completed closes the connection, so no client takes a part for the whole.
 func TestFailedLongReplyClosesTheConnection(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	pushJobs(t, rawClient(t, c), "jobs", streamedJobs)
 	c.StopRouter() // empties the page cache
@@ -113,7 +115,10 @@ func TestFailedLongReplyClosesTheConnection(t *testing.T) {
 
 // A transaction builds a large set and renames it. After a crash, the collector deletes a flushed list and
 // keeps that set.
+//
+//test:large
 func TestCollectorKeepsAMovedCollection(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	rdb, ctx := rawClient(t, c), testContext(t)
 	const members = 3000
@@ -147,6 +152,7 @@ func TestCollectorKeepsAMovedCollection(t *testing.T) {
 
 // A snapshot keeps the pages of a deleted key until its connection ends.
 func TestSnapshotOutlivesItsKey(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	rdb, backup, ctx := rawClient(t, c), rawClient(t, c), testContext(t)
 	pushJobs(t, rdb, "jobs", 500)
@@ -175,6 +181,7 @@ func TestSnapshotOutlivesItsKey(t *testing.T) {
 
 // Many clients send a whole pipeline before they read, even if it begins with a long reply.
 func TestPipelineBehindALongReply(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	pushJobs(t, rawClient(t, c), "jobs", streamedJobs)
 	echoes := strings.Repeat("ECHO "+strings.Repeat("x", 60_000)+"\r\n", 300)

@@ -44,7 +44,10 @@ func longContext(t *testing.T) context.Context {
 }
 
 // A standard Redis client can write, read, append to and replace a value of the maximum size.
+//
+//test:large
 func TestLargestValues(t *testing.T) {
+	t.Parallel()
 	c := embedtest.New(t, longTimeouts)
 	rdb, ctx := rawClient(t, c), longContext(t)
 	value := random(maxValueSize-5, 1)
@@ -68,7 +71,10 @@ func TestLargestValues(t *testing.T) {
 
 // A large value written while a server is down is kept in the journal, survives a router crash, and is
 // replayed by early correction.
+//
+//test:large
 func TestLargeValueIsOwed(t *testing.T) {
+	t.Parallel()
 	c := embedtest.New(t, longTimeouts)
 	key := c.Key(0, 0, 0)
 	value := random(multiFrameSize/4, 2)
@@ -87,6 +93,7 @@ func TestLargeValueIsOwed(t *testing.T) {
 
 // A wiped server is refilled.
 func TestLargeValueOnAWipedServer(t *testing.T) {
+	t.Parallel()
 	c := embedtest.New(t, longTimeouts)
 	key := c.Key(0, 0, 0)
 	value := random(multiFrameSize/4, 3)
@@ -99,7 +106,10 @@ func TestLargeValueOnAWipedServer(t *testing.T) {
 }
 
 // A server is killed while it receives a large value. The write succeeds, and the server catches up later.
+//
+//test:large
 func TestKillInTheMiddleOfALargeValue(t *testing.T) {
+	t.Parallel()
 	c := embedtest.New(t, longTimeouts)
 	key := c.Key(0, 0, 0)
 	value := random(multiFrameSize, 4)
@@ -117,6 +127,7 @@ func TestKillInTheMiddleOfALargeValue(t *testing.T) {
 
 // Small requests are not blocked behind a large value in transit.
 func TestSmallRequestsPassALargeValue(t *testing.T) {
+	t.Parallel()
 	c := embedtest.New(t, longTimeouts)
 	large, small := c.Key(0, 0, 0), c.Key(0, 0, 1)
 	rdb, other := rawClient(t, c), rawClient(t, c)
@@ -148,6 +159,7 @@ func TestSmallRequestsPassALargeValue(t *testing.T) {
 // A GET pipelined before a SET of the same key returns the old value, even though the router learns only
 // during the read that the value is large.
 func TestPipelinedReadBeforeALargeWrite(t *testing.T) {
+	t.Parallel()
 	c := embedtest.New(t, longTimeouts)
 	rdb, ctx := rawClient(t, c).Conn(), longContext(t)
 	defer rdb.Close()

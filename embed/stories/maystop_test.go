@@ -11,6 +11,7 @@ import (
 // TestServersStopInTurn performs a rolling restart. A server may stop once the other replicas have all its
 // data, and clients then see no errors. It is in sync again once it has caught up.
 func TestServersStopInTurn(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	pairs := write(t, c, "first")
 	for n := range 3 {

@@ -35,6 +35,7 @@ func wantPrefix(t *testing.T, got, want string) {
 }
 
 func TestMigrateToRedis(t *testing.T) {
+	t.Parallel()
 	addr, ctx := testbed.FreePort().String(), testContext(t)
 	host, port, _ := net.SplitHostPort(addr)
 	difftest.StartRedis(t, "--bind", host, "--port", port)
@@ -66,6 +67,7 @@ func TestMigrateToRedis(t *testing.T) {
 
 // A store that is its own target waits for its own lock until the timeout, as Redis does.
 func TestMigrateToItself(t *testing.T) {
+	t.Parallel()
 	c, ctx := start(t), testContext(t)
 	db := rawClient(t, c)
 	check(t, db.Set(ctx, "k", "v", 0).Err())
@@ -115,6 +117,7 @@ func evalMigrating(t *testing.T, db *redis.Client, target, source string) string
 }
 
 func TestMigrateInsideAnAtomicStep(t *testing.T) {
+	t.Parallel()
 	other, ctx := start(t), testContext(t)
 	db, target := rawClient(t, start(t)), rawClient(t, other)
 	host, port, _ := net.SplitHostPort(other.Addr())
@@ -159,6 +162,7 @@ func TestMigrateInsideAnAtomicStep(t *testing.T) {
 
 // A script with many undeclared keys runs several times, and looks ahead as if they were absent.
 func TestMigrateSendsEachKeyOnce(t *testing.T) {
+	t.Parallel()
 	const keys = 100
 	db, ctx := rawClient(t, start(t)), testContext(t)
 	check(t, db.Eval(ctx, "for i = 1, ARGV[1] do redis.call('set', i, i) end return 1", nil, keys).Err())
@@ -174,6 +178,7 @@ func TestMigrateSendsEachKeyOnce(t *testing.T) {
 }
 
 func TestScriptEndsWhenItsClientIsClosedDuringMigrate(t *testing.T) {
+	t.Parallel()
 	db, ctx := rawClient(t, start(t)), testContext(t)
 	addr, _ := fakeTarget(t, func() string { db.ClientKillByFilter(ctx, "TYPE", "normal"); return "" })
 	evalMigrating(t, db, addr, `redis.call('set', 'k', 'v') redis.call('append', 'k', migrate('k', 0, 600000).err)`)
@@ -181,6 +186,7 @@ func TestScriptEndsWhenItsClientIsClosedDuringMigrate(t *testing.T) {
 }
 
 func TestMonitorHidesTheTargetPasswordInAScript(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	conn, err := net.Dial("tcp", c.Addr())
 	check(t, err)
@@ -197,6 +203,7 @@ func TestMonitorHidesTheTargetPasswordInAScript(t *testing.T) {
 }
 
 func TestKillScriptThatWaitsForItsTarget(t *testing.T) {
+	t.Parallel()
 	db, ctx := rawClient(t, start(t)), testContext(t)
 	check(t, db.Set(ctx, "k", "v", 0).Err())
 	addr, closed := fakeTarget(t, func() string { db.Set(ctx, "other", "served", 0); db.ScriptKill(ctx); return "" })
@@ -210,6 +217,7 @@ func TestKillScriptThatWaitsForItsTarget(t *testing.T) {
 }
 
 func TestMigrateKeepsTheKeyOnFailure(t *testing.T) {
+	t.Parallel()
 	c, ctx := start(t), testContext(t)
 	db := rawClient(t, c)
 	for _, tc := range []struct {

@@ -10,6 +10,7 @@ import (
 )
 
 func TestFaultInjectionRequiresKillable(t *testing.T) {
+	t.Parallel()
 	router := embed.Router(embed.RouterConfig{Data: t.TempDir()})
 	check(t, router.Start())
 	defer router.TurnOff()
@@ -33,6 +34,7 @@ func TestFaultInjectionRequiresKillable(t *testing.T) {
 }
 
 func TestStopServerThatIsNotRunning(t *testing.T) {
+	t.Parallel()
 	r := &fatalRecorder{TB: t}
 	c := embedtest.Idle(r, embed.RouterConfig{})
 	r.wantFatal("server 0 is not running", func() { c.StopServer(0) })

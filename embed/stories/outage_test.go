@@ -12,6 +12,7 @@ import (
 // With all servers down, writes go to the router's buffer and are readable from it. They are replayed as
 // the servers return, in either order.
 func TestEverythingAway(t *testing.T) {
+	t.Parallel()
 	for name, order := range map[string][]int{"0 1 2": {0, 1, 2}, "2 1 0": {2, 1, 0}} {
 		t.Run(name, func(t *testing.T) {
 			c := start(t)
@@ -38,6 +39,7 @@ func TestEverythingAway(t *testing.T) {
 // The only server that has a write is down when the other replica returns, so the hint is replayed from the
 // journal.
 func TestHintIsReplayedFromTheJournal(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	key := c.Key(0, 0, 0)
 	set(t, c, 0, key, "old")
@@ -52,6 +54,7 @@ func TestHintIsReplayedFromTheJournal(t *testing.T) {
 }
 
 func TestRouterRestartsWithTableAndBuffer(t *testing.T) {
+	t.Parallel()
 	for name, stop := range map[string]func(*embedtest.Cluster){
 		"stopped": (*embedtest.Cluster).StopRouter, "killed": (*embedtest.Cluster).KillRouter,
 	} {
@@ -77,6 +80,7 @@ func TestRouterRestartsWithTableAndBuffer(t *testing.T) {
 }
 
 func TestRouterAndServersKilledTogether(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	pairs := write(t, c, "value")
 	c.KillRouter()
@@ -86,6 +90,7 @@ func TestRouterAndServersKilledTogether(t *testing.T) {
 }
 
 func TestStackDownAndUp(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	pairs := write(t, c, "value")
 	for range 3 {
@@ -98,6 +103,7 @@ func TestStackDownAndUp(t *testing.T) {
 // A wiped server is refilled because its store ID has changed. The sweep only compares here, so it cannot
 // be the cause.
 func TestWipedVolume(t *testing.T) {
+	t.Parallel()
 	c := embedtest.New(t, embed.RouterConfig{Sweep: embed.SweepCompare})
 	pairs := write(t, c, "value")
 	before, err := c.Client(0).Servers(testContext(t))
@@ -117,6 +123,7 @@ func TestWipedVolume(t *testing.T) {
 // A wiped replica is not authoritative: while the other replica is down, reads must fail rather than report
 // a missing key.
 func TestWipedVolumeIsNotAuthoritative(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	pairs := write(t, c, "value")
 	key := c.Key(0, 1, 0) // on servers 1 and 2
@@ -132,6 +139,7 @@ func TestWipedVolumeIsNotAuthoritative(t *testing.T) {
 }
 
 func TestNoServerForAKey(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	key := c.Key(0, 0, 0)
 	pair := set(t, c, 0, key, "value")

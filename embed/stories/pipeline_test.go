@@ -80,6 +80,7 @@ var pipelineReports = []struct{ report, commands, replies string }{
 }
 
 func TestPipelinesThatFailedElsewhere(t *testing.T) {
+	t.Parallel()
 	store := start(t)
 	for _, c := range pipelineReports {
 		sendPipeline(t, store.Addr(), "FLUSHALL;SCRIPT FLUSH")
@@ -92,6 +93,7 @@ func TestPipelinesThatFailedElsewhere(t *testing.T) {
 // TestFailedTransactionInPipeline checks that a transaction that cannot run gets one error, and affects
 // neither the next one nor the replies around it (compare kvrocks 2992).
 func TestFailedTransactionInPipeline(t *testing.T) {
+	t.Parallel()
 	store := start(t)
 	lost, kept := store.Key(0, 0, 0), store.Key(0, 2, 0)
 	store.KillServer(0, 1)
@@ -104,6 +106,7 @@ func TestFailedTransactionInPipeline(t *testing.T) {
 // TestPipelineOrderAcrossKeys increments a and then b, in pipelined scripts, transactions and plain commands.
 // Scripts that declare only one of the two keys must never see b ahead of a.
 func TestPipelineOrderAcrossKeys(t *testing.T) {
+	t.Parallel()
 	const readLead = `return (redis.call('get', 'a') or 0) - (redis.call('get', 'b') or 0)`
 	store := start(t)
 	db := redis.NewClient(&redis.Options{Addr: store.Addr(), MaxRetries: -1, ReadTimeout: -1})

@@ -17,6 +17,7 @@ import (
 // TestReadyMeansService checks that the router is ready while every key has an authoritative replica.
 // Without one it still accepts writes and stays healthy, so that a supervisor does not restart it.
 func TestReadyMeansService(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	pairs := write(t, c, "value")
 	c.StopServer(1)
@@ -39,6 +40,7 @@ func TestReadyMeansService(t *testing.T) {
 // TestLoading checks that INFO reports loading:1 while requests wait for servers. Client libraries that
 // check this field wait too.
 func TestLoading(t *testing.T) {
+	t.Parallel()
 	c := embedtest.New(t, embed.RouterConfig{AwayAfter: embedtest.Limit})
 	c.StopAll()
 	c.StartRouter()
@@ -52,6 +54,7 @@ func TestLoading(t *testing.T) {
 // TestNotLoadingWithoutServers checks that loading ends after AwayAfter even if no server connects, because
 // writes are accepted from then on.
 func TestNotLoadingWithoutServers(t *testing.T) {
+	t.Parallel()
 	c := embedtest.New(t, embed.RouterConfig{AwayAfter: time.Second})
 	c.StopAll()
 	c.StartRouter()

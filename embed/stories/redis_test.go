@@ -12,7 +12,10 @@ import (
 var programs = flag.Int("programs", 8, "random programs of 300 commands to compare with redis-server")
 
 // The store and a real redis-server give identical replies to the same generated programs.
+//
+//test:large
 func TestAnswersAsRedisDoes(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	difftest.Run(t, c.Router().ClientsAddr(), *programs, 300)
 	difftest.RunRaw(t, c.Router().ClientsAddr())
@@ -22,6 +25,7 @@ func TestAnswersAsRedisDoes(t *testing.T) {
 
 // Replies still match Redis while a server is down.
 func TestAnswersAsRedisDoesWithAServerAway(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	c.StopServer(1)
 	difftest.Run(t, c.Router().ClientsAddr(), 6, 300)
@@ -34,7 +38,10 @@ var collectionPrograms = flag.Int("collection-programs", 13, "random programs of
 
 // The same holds for lists, hashes, sets and sorted sets, from three members to tens of thousands.
 // -collection-programs 3000 runs a million commands.
+//
+//test:large
 func TestCollectionsAnswerAsRedisDoes(t *testing.T) {
+	t.Parallel()
 	c := embedtest.New(t, embed.RouterConfig{Durability: embed.DurabilityNone})
 	t.Log(difftest.RunCollections(t, c.Router().ClientsAddr(), *collectionPrograms, 500), "commands")
 	c.AwaitConverged()

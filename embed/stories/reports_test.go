@@ -10,6 +10,7 @@ import (
 
 // The store does not have these faults of other products. Each name is a report on GitHub.
 func TestReportsOfOtherProducts(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	db, ctx := rawClient(t, c), testContext(t)
 	do := commandChecker(t, db)

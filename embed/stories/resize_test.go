@@ -25,7 +25,10 @@ func grow(t *testing.T, c *embedtest.Cluster, db *redis.Client) {
 // A nearly full store is scaled out, and then the router loses its data directory. The servers remember the
 // layout, so adoption finds all replicas, including those on the server that the router's configuration
 // omits.
+//
+//test:large
 func TestResizedStoreIsAdopted(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	pairs := write(t, c, "value")
 	growNearTheLimit(t, c)

@@ -17,6 +17,7 @@ import (
 // TestRestartsAsClientsNoticeThem checks that go-redis clients with default options see no errors during a
 // rolling restart of the servers. During a router restart they see errors only while its port is closed.
 func TestRestartsAsClientsNoticeThem(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	u := startWorkload(t, c)
 	for n := range 3 {
@@ -45,6 +46,7 @@ func TestRestartsAsClientsNoticeThem(t *testing.T) {
 // TestReadsWaitForServers checks that a read sent to a freshly started router waits for the servers to
 // connect, and then succeeds.
 func TestReadsWaitForServers(t *testing.T) {
+	t.Parallel()
 	c := embedtest.New(t, embed.RouterConfig{AwayAfter: 10 * time.Second})
 	pair := set(t, c, 0, "key", "value")
 	c.StopAll()

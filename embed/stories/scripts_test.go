@@ -12,6 +12,7 @@ import (
 )
 
 func TestRunningFunctionIsVisible(t *testing.T) {
+	t.Parallel()
 	c, ctx := start(t), testContext(t)
 	db := rawClient(t, c)
 	check(t, db.ConfigSet(ctx, "busy-reply-threshold", "20").Err())
@@ -71,6 +72,7 @@ func inspect(ctx context.Context, db *redis.Client, round int) error {
 // Scripts run handlers on the core's goroutine while sessions change the same state, so this story is mainly
 // for the race detector. A script must take effect as a whole or not at all.
 func TestScriptsBesideAdministration(t *testing.T) {
+	t.Parallel()
 	const clients, rounds = 4, 6
 	c, ctx := start(t), longContext(t)
 	db := rawClient(t, c)

@@ -20,7 +20,10 @@ var searchPrograms = flag.Int("search-programs", 13, "random programs of SORT, H
 
 // SORT, HyperLogLog and the geospatial commands reply as in Redis.
 // -search-programs 2500 runs a million commands.
+//
+//test:large
 func TestSearchesAnswerAsRedisDoes(t *testing.T) {
+	t.Parallel()
 	c := embedtest.New(t, embed.RouterConfig{Durability: embed.DurabilityNone})
 	t.Log(difftest.RunSearches(t, c.Router().ClientsAddr(), *searchPrograms, 500), "commands")
 	c.AwaitConverged()
@@ -29,7 +32,10 @@ func TestSearchesAnswerAsRedisDoes(t *testing.T) {
 var searchMembers = flag.Int("search-members", 20_000, "members of the index in TestLargeSearches")
 
 // Searches and sorts of a paged collection give the right results. With -v, the test logs their durations.
+//
+//test:large
 func TestLargeSearches(t *testing.T) {
+	t.Parallel()
 	c := embedtest.New(t, embed.RouterConfig{Durability: embed.DurabilityNone})
 	db, ctx, n := rawClient(t, c).WithTimeout(10*time.Minute), t.Context(), *searchMembers
 	for from := 0; from < n; from += 10_000 {
@@ -64,7 +70,10 @@ func TestLargeSearches(t *testing.T) {
 }
 
 // SORT sees the keys of its patterns at one moment, while transactions change them and the sorted list.
+//
+//test:large
 func TestSortIsAtomic(t *testing.T) {
+	t.Parallel()
 	c := embedtest.New(t, embed.RouterConfig{Durability: embed.DurabilityNone})
 	db, ctx := redisClient(t, c), testContext(t)
 	// Each generation replaces the list, and moves all its weights and names to new keys.
@@ -101,7 +110,10 @@ func TestSortIsAtomic(t *testing.T) {
 }
 
 // A SORT whose patterns name too many keys, or too many bytes, is refused and stores nothing.
+//
+//test:large
 func TestSortLimits(t *testing.T) {
+	t.Parallel()
 	c := embedtest.New(t, embed.RouterConfig{Durability: embed.DurabilityNone, TransactionBudget: 32 << 20})
 	db, ctx := rawClient(t, c), longContext(t)
 	ids := make([]any, 1<<16)
@@ -127,6 +139,7 @@ func TestSortLimits(t *testing.T) {
 
 // The patterns of SORT need permission to read all keys, and a destination needs permission to write it.
 func TestSortPermissions(t *testing.T) {
+	t.Parallel()
 	addr := start(t).Addr()
 	sendPipeline(t, addr, "RPUSH r:ids 1;SET secret:1 x;ACL SETUSER some on nopass +@all %R~r:* %W~w:*;"+
 		"ACL SETUSER all on nopass +@all %R~*;ACL SETUSER split on nopass +@all ~r:* (+get ~*)")
@@ -154,6 +167,7 @@ func TestSortPermissions(t *testing.T) {
 // PFCOUNT writes the key that it reads. A caching client must get that invalidation after the reply, or it
 // would keep a count that is no longer tracked.
 func TestPFCountIsTracked(t *testing.T) {
+	t.Parallel()
 	addr := start(t).Addr()
 	sendPipeline(t, addr, "PFADD k a")
 	got := sendPipeline(t, addr, "HELLO 3;CLIENT TRACKING ON;PFCOUNT k;PFADD k b;ECHO end")

@@ -17,7 +17,10 @@ import (
 var streamPrograms = flag.Int("stream-programs", 9, "random programs of 1,000 stream commands to compare with redis-server")
 
 // The store and a real redis-server give the same replies and notifications for streams.
+//
+//test:large
 func TestStreamsAnswerAsRedisDoes(t *testing.T) {
+	t.Parallel()
 	c := embedtest.New(t, embed.RouterConfig{Durability: embed.DurabilityNone})
 	t.Log(difftest.RunStreams(t, c.Router().ClientsAddr(), *streamPrograms, 1000), "commands")
 	c.AwaitConverged()
@@ -45,6 +48,7 @@ func entryOf(key, id string) string {
 
 // XACKDEL and XDELEX work in scripts and transactions. WATCH notices them only if they delete an entry.
 func TestAcknowledgingAndDeleting(t *testing.T) {
+	t.Parallel()
 	db := rawClient(t, start(t))
 	do, ctx := commandChecker(t, db), testContext(t)
 	do("XADD s 1 f v", "1-0")
@@ -71,6 +75,7 @@ func TestAcknowledgingAndDeleting(t *testing.T) {
 }
 
 func TestBlockedStreamReaders(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	db := rawClient(t, c)
 	do := commandChecker(t, db)
@@ -126,6 +131,7 @@ func TestBlockedStreamReaders(t *testing.T) {
 
 // The keys after STREAMS are checked, also if a group has the name of an option.
 func TestStreamKeysAreSubjectToACLs(t *testing.T) {
+	t.Parallel()
 	do := commandChecker(t, rawClient(t, start(t)))
 	do("ACL SETUSER worker on nopass +@stream ~jobs", "OK")
 	do("ACL DRYRUN worker XREADGROUP GROUP streams streams COUNT 1 STREAMS jobs >", "OK")
@@ -147,6 +153,7 @@ func addEntries(t *testing.T, db *redis.Client, key string, n int) {
 
 // The rows of a snapshot rebuild a paged stream exactly, with pending entries that were deleted.
 func TestStreamIsRebuiltFromItsSnapshot(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	db, ctx := rawClient(t, c), testContext(t)
 	do := commandChecker(t, db)
@@ -187,6 +194,7 @@ func TestStreamIsRebuiltFromItsSnapshot(t *testing.T) {
 
 // Full servers refuse XADD. Consumers still read, claim and acknowledge, and trimming frees the space.
 func TestStreamIsDrainedOnFullServers(t *testing.T) {
+	t.Parallel()
 	c := embedtest.Idle(t, embed.RouterConfig{})
 	c.LimitMemory(512 << 10)
 	c.StartRouter()
@@ -219,7 +227,10 @@ func TestStreamIsDrainedOnFullServers(t *testing.T) {
 }
 
 // A consumer without COUNT gets a large backlog in parts, and XRANGE streams it.
+//
+//test:large
 func TestLargeBacklogIsReadInParts(t *testing.T) {
+	t.Parallel()
 	c := embedtest.New(t, embed.RouterConfig{Durability: embed.DurabilityNone})
 	db, ctx := rawClient(t, c), testContext(t)
 	const entries = 40
@@ -240,6 +251,7 @@ func TestLargeBacklogIsReadInParts(t *testing.T) {
 
 // Each stream of a read contributes an entry, but many streams do not make the reply arbitrarily large.
 func TestReadOfManyStreamsIsBounded(t *testing.T) {
+	t.Parallel()
 	db, ctx := rawClient(t, start(t)), testContext(t)
 	check(t, db.Do(ctx, "XADD", "s", "*", "f", make([]byte, 1<<20)).Err())
 	const streams = 200
@@ -251,6 +263,7 @@ func TestReadOfManyStreamsIsBounded(t *testing.T) {
 
 // A counter that overflowed would be negative, and no backup with that stream could be restored.
 func TestStreamCountersDoNotOverflow(t *testing.T) {
+	t.Parallel()
 	db, ctx := rawClient(t, start(t)), testContext(t)
 	const most = "9223372036854775807"
 	expectReply(t, db, "xadd s 1 f v", "1-0")

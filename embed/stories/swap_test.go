@@ -16,6 +16,7 @@ import (
 // After SWAPDB, open connections, INFO and notifications use the new numbers, and so does a router
 // that has lost its volume.
 func TestSwapDatabases(t *testing.T) {
+	t.Parallel()
 	c, ctx := start(t), testContext(t)
 	db := redis.NewClient(&redis.Options{Addr: c.Addr()})
 	defer db.Close()
@@ -52,6 +53,7 @@ func TestSwapDatabases(t *testing.T) {
 
 // A key's position in a scan depends on the number under which its database is stored.
 func TestScanAfterSwap(t *testing.T) {
+	t.Parallel()
 	c, ctx := start(t), testContext(t)
 	db := redis.NewClient(&redis.Options{Addr: c.Addr(), PoolSize: 1})
 	defer db.Close()
@@ -77,6 +79,7 @@ func TestScanAfterSwap(t *testing.T) {
 
 // A new router finds the hashes of a swapped database, although no client uses them.
 func TestFieldsArePurgedAfterSwap(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	db := rawClient(t, c)
 	expectReply(t, db, "hset h stays 1", "1")

@@ -30,6 +30,7 @@ func sum(accounts []any) (n int) {
 // TestTransfers moves money between two accounts with WATCH/MULTI/EXEC while a server and the router are
 // killed. Every read must see the same total.
 func TestTransfers(t *testing.T) {
+	t.Parallel()
 	const clients, money = 4, 1000
 	store := embedtest.New(t, embed.RouterConfig{})
 	open := func() *redis.Client {
@@ -100,6 +101,7 @@ func TestTransfers(t *testing.T) {
 
 // As in Redis, deleting a key that does not exist is no change for WATCH, also in a transaction or script.
 func TestDeletingAMissingKeyAbortsNothing(t *testing.T) {
+	t.Parallel()
 	c, ctx := start(t), testContext(t)
 	db := rawClient(t, c)
 	err := db.Watch(ctx, func(tx *redis.Tx) error {

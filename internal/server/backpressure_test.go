@@ -35,6 +35,8 @@ func pipeSession(t *testing.T, store replica.Store) (*Server, *peer, func()) {
 }
 
 // A router that sends requests but reads no responses is throttled by backpressure.
+//
+//test:large
 func TestBackpressureFromSlowRouter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, p, end := pipeSession(t, memstore.New())

@@ -71,6 +71,8 @@ func (c *redisCluster) client() *redis.ClusterClient {
 // second. It logs the time of each phase.
 //
 //	go test ./internal/datatools/migrate -run LiveCluster -v -keys 1000000 -timeout 1h
+//
+//test:race
 func TestLiveCluster(t *testing.T) { withEachMethod(t, testLiveCluster) }
 
 func testLiveCluster(t *testing.T, by method) {

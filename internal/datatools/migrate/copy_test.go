@@ -185,6 +185,7 @@ func TestBusyDistantSourceEndsAtTheTimeout(t *testing.T) {
 	m.awaitSync().cutOver("clients still write to the source")
 }
 
+//test:race
 func TestStopDuringTheFirstScan(t *testing.T) {
 	source, store := startPair(t)
 	link := startProxy(t, source.addr)

@@ -69,4 +69,6 @@
 //
 // The tests copy from a live redis-server under random writes and faults, and from a Redis Cluster 20 ms
 // away. The flags -jobs, -seeds and -keys enlarge them.
+//
+//test:norace
 package migrate

@@ -45,6 +45,8 @@ func repeat(t *testing.T, interval time.Duration, write func(ctx context.Context
 
 // TestCommandsAreAppliedExactlyOnce: the store commits transactions whose replies are lost, transactions
 // arrive late, and the router is killed, while the source runs commands that must not be repeated.
+//
+//test:race
 func TestCommandsAreAppliedExactlyOnce(t *testing.T) {
 	t.Parallel()
 	source, processes := startRedis(t), embedtest.New(t, embed.RouterConfig{Killable: true, Databases: storeDatabases})
@@ -120,6 +122,7 @@ func (m *migration) startAfterCheck(write func()) *migration {
 	return m.startCopy()
 }
 
+//test:race
 func TestLostLinkResumes(t *testing.T) {
 	t.Parallel()
 	for _, diskless := range []string{"yes", "no"} {

@@ -21,6 +21,8 @@ var queueJobs = flag.Int("jobs", 4000, "the number of jobs in TestBackupOfBusyQu
 
 // TestBackupOfBusyQueues takes backups while workers move jobs between a large list, a small one and a large
 // sorted set. A redis-server that starts on a backup must have every job once.
+//
+//test:large
 func TestBackupOfBusyQueues(t *testing.T) {
 	t.Parallel()
 	c := startStore(t, embed.RouterConfig{})

@@ -94,6 +94,8 @@ func awkwardCollections() []string {
 const library = "#!lua\tname=one\nredis.register_function('f',function()return(1)end)"
 
 // TestCollectionsInEveryFormat passes the same keys from Redis to the store and back, through each format.
+//
+//test:large
 func TestCollectionsInEveryFormat(t *testing.T) {
 	t.Parallel()
 	old, socket := startRedis(t, "--enable-debug-command", "yes", "--hash-max-listpack-value", "20000", "--list-compress-depth", "1")
@@ -131,6 +133,8 @@ func TestCollectionsInEveryFormat(t *testing.T) {
 }
 
 // A pending entry that was deleted from its stream, and the times of consumers, survive a backup.
+//
+//test:large
 func TestExactStreams(t *testing.T) {
 	t.Parallel()
 	c := startStore(t, embed.RouterConfig{MaxValue: 100})
@@ -161,6 +165,8 @@ func assertRoundTrip(t *testing.T, c *embedtest.Cluster, lines, want string) (ba
 
 // Debian's Redis has no field expiry, so the store is compared with itself. The sizes take one transaction
 // (twice), too many commands for that, and several batches.
+//
+//test:large
 func TestFieldExpiry(t *testing.T) {
 	t.Parallel()
 	c := startStore(t, embed.RouterConfig{MaxValue: 12_000})
@@ -180,6 +186,7 @@ func TestFieldExpiry(t *testing.T) {
 	}
 }
 
+//test:large
 func TestLibrariesThatCannotBeMoved(t *testing.T) {
 	t.Parallel()
 	c := startStore(t, embed.RouterConfig{})
@@ -201,6 +208,8 @@ func TestLibrariesThatCannotBeMoved(t *testing.T) {
 }
 
 // Old versions of Redis wrote empty collections. A hash may have only expired fields.
+//
+//test:large
 func TestCollectionsWithoutMembers(t *testing.T) {
 	t.Parallel()
 	c := startStore(t, embed.RouterConfig{})
@@ -245,6 +254,8 @@ func TestInterruptedRestoreOfAList(t *testing.T) {
 
 // A large collection that is deleted, replaced or renamed after the scan has found it is backed up as it is
 // at the end.
+//
+//test:large
 func TestBackupFollowsPinnedCollections(t *testing.T) {
 	t.Parallel()
 	c := startStore(t, embed.RouterConfig{Databases: 3})

@@ -17,6 +17,8 @@ import (
 
 // The longest key and the longest string that release 0.3.0 stored with default settings leave the journal,
 // survive the loss of a disk, and are restored from a JSON export.
+//
+//test:large
 func TestLongestKeyAndString(t *testing.T) {
 	t.Parallel()
 	must := func(err error) {

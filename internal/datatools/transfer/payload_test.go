@@ -16,6 +16,8 @@ import (
 
 // TestPayloadsInBothDirections moves keys from Redis to the store and back. They take turns in using a plain
 // command, a transaction and a script.
+//
+//test:large
 func TestPayloadsInBothDirections(t *testing.T) {
 	t.Parallel()
 	theirs, _ := startRedis(t, "--enable-debug-command", "yes", "--sanitize-dump-payload", "yes", "--list-compress-depth", "1")

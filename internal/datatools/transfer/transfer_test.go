@@ -37,6 +37,8 @@ func backup(t *testing.T, a transfer.Address) map[string]string {
 
 // TestToAnotherStore restores several databases, unusual keys and a value larger than any buffer to a store
 // with a different number of servers.
+//
+//test:large
 func TestToAnotherStore(t *testing.T) {
 	t.Parallel()
 	from := startStore(t, embed.RouterConfig{Databases: 13})
@@ -208,6 +210,8 @@ func TestBackupOfRedis(t *testing.T) {
 
 // TestAppendOnlyFiles imports the append-only files of Redis 7 by the procedure that the error message
 // describes.
+//
+//test:large
 func TestAppendOnlyFiles(t *testing.T) {
 	t.Parallel()
 	cli := difftest.Need(t, "redis-cli", "redis-tools")

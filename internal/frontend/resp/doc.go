@@ -22,4 +22,6 @@
 // commands until the core responds, and inMulti is required if the command sends requests. Unless the
 // row has the flag noscript, scripts call the same handler: see stepHost. A command that needs several
 // rounds of requests implements multiRoundCommand. A new family is a new field of handlers.
+//
+//test:norace
 package resp

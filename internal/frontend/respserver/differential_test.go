@@ -11,6 +11,8 @@ var programs = flag.Int("programs", 60, "random programs of 400 commands to comp
 
 // TestDifferential compares the replies with redis-server's, using a map as the store. -programs 2500 runs
 // a million commands.
+//
+//test:large
 func TestDifferential(t *testing.T) {
 	s, _ := startPort(t, nil)
 	difftest.Run(t, s.Addr().String(), *programs, 400)
@@ -26,6 +28,7 @@ func TestDifferentialRaw(t *testing.T) {
 	difftest.RunRaw(t, s.Addr().String())
 }
 
+//test:large
 func TestDifferentialScripts(t *testing.T) {
 	s, _ := startPort(t, nil)
 	difftest.RunScripts(t, s.Addr().String())

@@ -34,6 +34,7 @@ func (s *store) awaitWrite(n int) {
 
 // Two routers come back with their volumes after the third one has continued alone.
 func TestStalePairIsFenced(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	last := s.leader()
 	s.awaitWrite(last)
@@ -62,6 +63,7 @@ func TestStalePairIsFenced(t *testing.T) {
 // A follower is started with --alone --adopt by mistake. No server accepts it, so it does not fence the
 // others.
 func TestMistakenAloneFencesNoRouter(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	lead := s.leader()
 	s.awaitWrite(lead)

@@ -15,6 +15,7 @@ import (
 
 // A router that was down replays entries whose times are old, and then leads. Its wall clock is wrong too.
 func TestTTLDoesNotGrowAtFailover(t *testing.T) {
+	t.Parallel()
 	const ttl, downtime = time.Hour, 4 * time.Second
 	s := start(t)
 	lead := s.leader()
@@ -54,6 +55,7 @@ func TestTTLDoesNotGrowAtFailover(t *testing.T) {
 
 // The new leader publishes one "expired" event for each key, although it has seen none of them.
 func TestExpiredEventsAfterLeadershipTransfer(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	lead := s.leader()
 	s.awaitWrite(lead)

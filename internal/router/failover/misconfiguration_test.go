@@ -14,6 +14,7 @@ import (
 
 // A router whose configuration or volume conflicts with the others logs an error.
 func TestMisconfigurationIsLogged(t *testing.T) {
+	t.Parallel()
 	for says, mistake := range map[string]func(s *store){
 		"another router has no password": func(s *store) { s.cfg[2].Router.Password = "secret" },
 		"a router has an unexpected member number": func(s *store) {
@@ -51,6 +52,7 @@ func TestMisconfigurationIsLogged(t *testing.T) {
 
 // A router that has never seen a leader is not ready.
 func TestNotReadyWithoutALeader(t *testing.T) {
+	t.Parallel()
 	s := prepare(t)
 	s.start(0)
 	if s.routers[0].Ready() == nil {

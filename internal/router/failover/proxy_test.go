@@ -10,6 +10,7 @@ import (
 
 // The error of withLeader names the cause that lasted, even if the deadline interrupts the last attempt.
 func TestErrorAfterTheLeaderStopsReplying(t *testing.T) {
+	t.Parallel()
 	const timeout = time.Second
 	errRefused := errors.New("refused")
 	for _, c := range []struct {

@@ -14,6 +14,7 @@ import (
 
 // A router whose group has no leader replies with an error, with and without TLS.
 func TestClientsGetErrorWithoutLeader(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	in := func(name string) string { return filepath.Join(dir, name) }
 	_, err := certs.Generate(dir, []string{"127.0.0.1"})

@@ -15,6 +15,7 @@ import (
 // Every router returns the leader's report. A store that cannot tolerate the loss of another router is
 // degraded.
 func TestEachRouterReportsStoreStatus(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	s.awaitAllReport(health.Good, "All replicas are in sync")
 	down := (s.leader() + 1) % len(s.routers)
@@ -27,6 +28,7 @@ func TestEachRouterReportsStoreStatus(t *testing.T) {
 // After a failover, the report lists the routers and the failover. The version and uptime of a router that
 // is down are unknown.
 func TestReportShowsRoutersAndFailover(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	s.awaitAllReport(health.Good, "All replicas are in sync")
 	old := s.leader()
@@ -53,6 +55,7 @@ func TestReportShowsRoutersAndFailover(t *testing.T) {
 
 // A leader that steps down while it builds a report must not show the internal error of its stopped core.
 func TestReportDuringLossOfQuorum(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	lead, a, b := s.awaitServing()
 	s.stop(a)

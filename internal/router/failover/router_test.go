@@ -137,6 +137,7 @@ func (s *store) client(n int) *redis.Client {
 
 // DS LEAD transfers leadership to the given router.
 func TestLeadershipTransfer(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	lead := s.leader()
 	to := (lead + 1) % raftcore.Members
@@ -148,6 +149,7 @@ func TestLeadershipTransfer(t *testing.T) {
 
 // The leader's lag metric shows which router is down.
 func TestLagMetric(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	lead := s.leader()
 	down := (lead + 1) % raftcore.Members
@@ -178,6 +180,7 @@ func (s *store) lagMetric(lead, of int) float64 {
 // After another router is elected, the core may notice that it is abandoned before its context is canceled.
 // That must not fail the router.
 func TestAbandonedCoreIsNoFailure(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	r := s.routers[s.leader()]
 	l := r.currentLeadership()
@@ -191,6 +194,7 @@ func TestAbandonedCoreIsNoFailure(t *testing.T) {
 }
 
 func TestSettingsSurviveFailover(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	lead := s.leader()
 	must(t, s.client(lead).ConfigSet(t.Context(), "timeout", "1000").Err())
@@ -203,6 +207,7 @@ func TestSettingsSurviveFailover(t *testing.T) {
 
 // A CONFIG SET value that a changed flag has overridden does not return when the flag is changed back.
 func TestOverriddenSettingIsDropped(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	must(t, s.client(s.leader()).ConfigSet(t.Context(), "maxclients", "50").Err())
 	for _, flag := range []int{200, 100} {
@@ -219,6 +224,7 @@ func TestOverriddenSettingIsDropped(t *testing.T) {
 // Expiry follows the wall clock while all routers are down, as with a single router. The last steps in the
 // log do not show how long the downtime was.
 func TestKeysExpireWhileAllRoutersAreDown(t *testing.T) {
+	t.Parallel()
 	var ahead atomic.Int64
 	s := prepare(t)
 	for n := range s.cfg {
@@ -243,6 +249,7 @@ func TestKeysExpireWhileAllRoutersAreDown(t *testing.T) {
 // Two routers with empty volumes do not bootstrap a second, empty store. The third router recovers the
 // store with --alone --adopt, and the group is then formed again.
 func TestTwoVolumesAreLost(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	c := s.client(s.leader())
 	must(t, c.Do(t.Context(), "ACL", "SETUSER", "writer").Err())
@@ -296,6 +303,7 @@ func (s *store) wantValue(n int, key, value string) {
 
 // Every router serves clients, whichever is the leader, and the routers can be restarted one at a time.
 func TestEachRouterIsStoppedInTurn(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	for round := range 3 {
 		lead := s.leader()

@@ -9,6 +9,7 @@ import (
 // The leader's rows change only when the log has committed a step. They have each change when its reply
 // arrives, also that of a transaction.
 func TestAcknowledgedChangeIsCommitted(t *testing.T) {
+	t.Parallel()
 	s := start(t)
 	lead := s.leader()
 	c, rows := s.client(lead), s.routers[lead].journal

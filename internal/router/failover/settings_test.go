@@ -28,6 +28,7 @@ func stateOf(c config.Router, secret string) *raftnode.State {
 }
 
 func TestCompareSettings(t *testing.T) {
+	t.Parallel()
 	withUsers := func(text string) *raftnode.State {
 		path := filepath.Join(t.TempDir(), "users")
 		must(t, os.WriteFile(path, []byte(text), 0o600))
@@ -79,6 +80,7 @@ func TestReportedSettingsKeepTheirFormat(t *testing.T) {
 }
 
 func TestPasswordIsNotDisclosed(t *testing.T) {
+	t.Parallel()
 	sent := func(password, secret string) string {
 		text, err := json.Marshal(stateOf(config.Router{Password: password}, secret))
 		must(t, err)
@@ -113,6 +115,7 @@ func (s *store) handOver(n int) {
 }
 
 func TestDifferentSettingsAreReported(t *testing.T) {
+	t.Parallel()
 	s := prepare(t)
 	log, seen := observer.New(zap.WarnLevel)
 	s.cfg[0].Router.Log, s.cfg[0].Router.Password = zap.New(log), "secret"

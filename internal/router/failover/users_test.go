@@ -11,6 +11,7 @@ import (
 
 // Users that clients have created survive a failover and a restart, as long as the users file is unchanged.
 func TestUsersSurviveFailover(t *testing.T) {
+	t.Parallel()
 	s := prepare(t)
 	file := filepath.Join(s.dir, "users")
 	must(t, os.WriteFile(file, []byte("user reader on nopass ~* +get\n"), 0o600))
@@ -49,6 +50,7 @@ func (s *store) wantUsers(want ...string) {
 // Changing the default user's password keeps the other users. That holds for the documented procedure
 // (CONFIG SET, then the flag), and for a change of the flag alone.
 func TestUsersSurvivePasswordChange(t *testing.T) {
+	t.Parallel()
 	s := prepare(t)
 	s.setPassword("first")
 	s.run()

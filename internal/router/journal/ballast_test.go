@@ -145,12 +145,16 @@ func (s *script) write(t *testing.T, j *Journal, seq uint64, value string) {
 
 // On a full disk the journal keeps working and can be reopened any number of times, even though other
 // processes immediately take all freed space.
+//
+//test:large
 func TestJournalOnADiskWithoutAFreeByte(t *testing.T) {
 	d := newSmallDisk(8 << 20)
 	checkSurvivesFullDisk(t, d, func() { d.fillExcept(0) })
 }
 
 // The same holds when other processes have used all inodes.
+//
+//test:large
 func TestJournalOnADiskWithoutAFreeFile(t *testing.T) {
 	d := newSmallDisk(16 << 20)
 	checkSurvivesFullDisk(t, d, func() {
@@ -193,6 +197,8 @@ func checkSurvivesFullDisk(t *testing.T, d *smallDisk, exhaust func()) {
 
 // CheckCapacity leaves space for a full compaction. When other processes take that space, compactions wait
 // and mandatory writes still succeed.
+//
+//test:large
 func TestCompactionsLeaveSpaceOnAFullDisk(t *testing.T) {
 	d := newSmallDisk(40 << 20)
 	j := openMem(t, d)

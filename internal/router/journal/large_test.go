@@ -27,6 +27,8 @@ func (s *script) shared(seq uint64, key string, value []byte) {
 
 // A step with a value larger than a memtable is atomic across a power loss at any point, and durable once
 // reported.
+//
+//test:large
 func TestCrashOfALargeStep(t *testing.T) {
 	value := make([]byte, 4*minMemTable)
 	_, _ = rand.NewChaCha8([32]byte{1}).Read(value)

@@ -284,6 +284,8 @@ func TestEitherEndDials(t *testing.T) {
 }
 
 // A snapshot with far more rows than any queue holds arrives while writes outrun the log's limit.
+//
+//test:large
 func TestLargeSnapshotUnderWrites(t *testing.T) {
 	const rows, rowsPerStep = 50_000, 1000
 	x := newTestGroup(t)

@@ -44,6 +44,8 @@
 // is inflated too. On two cores, redis has one to itself, while the store shares both with the clients, so
 // ratios hold only for the same core count. On some virtual machines a system call takes a microsecond, ten
 // times as long as on others.
+//
+//test:large
 package main
 
 import (

@@ -50,6 +50,7 @@ func TestMake(t *testing.T) {
 // TestBlocks runs every block that needs no containers, in order, on a store that the README's own command
 // starts.
 func TestBlocks(t *testing.T) {
+	t.Parallel()
 	cli := difftest.Need(t, "redis-cli", "redis-tools")
 	blocks, err := Blocks("../../..")
 	if err != nil {
@@ -99,6 +100,7 @@ const anyHost = ".example.com"
 // TestModuleFromAGitURL fetches the module as the README describes. A local directory stands in for the git
 // host, so there is no network access, and the user's Go settings are unchanged.
 func TestModuleFromAGitURL(t *testing.T) {
+	t.Parallel()
 	block := blockWith(t, "git"+anyHost)
 	dir, host := t.TempDir(), t.TempDir()
 	program := "package main\n\nimport _ \"github.com/distributedstorage/ds/client\"\n\nfunc main() {}\n"
@@ -128,6 +130,7 @@ go mod init program`}
 // TestSeparateHosts checks that a router and a server started as the manual describes connect to each
 // other. Unlike in the manual, they share one host, so they pick free ports, and the test stops them.
 func TestSeparateHosts(t *testing.T) {
+	t.Parallel()
 	home, tools := t.TempDir(), t.TempDir()
 	for name, line := range map[string]string{
 		"router": `exec $GOBIN/router "$@" --ops 127.0.0.1:0 --clients 127.0.0.1:0 --servers 127.0.0.1:0`,
@@ -228,6 +231,7 @@ func TestPaste(t *testing.T) {
 // TestBlocksStop checks that a block stops if its wait for convergence fails. Otherwise it would take
 // servers down while others are behind.
 func TestBlocksStop(t *testing.T) {
+	t.Parallel()
 	blocks, err := Blocks("../../..")
 	if err != nil {
 		t.Fatal(err)

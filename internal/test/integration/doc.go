@@ -56,4 +56,6 @@
 // TestHostileClients measures the effect of abusive clients on the others. Pass -full for the full size.
 //
 // The simulator covers power loss, failing syncs and clock skew.
+//
+//test:processes
 package integration

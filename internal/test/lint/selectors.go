@@ -11,8 +11,8 @@ import (
 
 var (
 	selectorFlag    = regexp.MustCompile(` -(?:run|skip)[ =](\S+)`)
-	shellAssignment = regexp.MustCompile(`(\w+)\+?=(?:'([^'\n]*)'|\(([^()\n]*)\))`)
-	shellVariable   = regexp.MustCompile(`\$\w+|\$\{\w+\[@\]\}`)
+	shellAssignment = regexp.MustCompile(`(\w+)\+?='([^'\n]*)'`)
+	shellVariable   = regexp.MustCompile(`\$\w+`)
 	packageArgument = regexp.MustCompile(`[ "]\./([\w/.]+)`)
 	innermostGroup  = regexp.MustCompile(`\(([^()]*)\)`)
 )
@@ -27,6 +27,9 @@ func staleTestSelectors(t *tree) (found []finding) {
 		}
 		for n, line := range strings.Split(expandVariables(string(f.text)), "\n") {
 			for _, flag := range selectorFlag.FindAllStringSubmatch(line, -1) {
+				if strings.HasPrefix(flag[1], `"$(`) {
+					continue // computed from the tests' directives
+				}
 				tests := testNames(t, packageArgument.FindAllStringSubmatch(line, -1))
 				for _, name := range alternatives(strings.Trim(flag[1], `"'`)) {
 					pattern, err := regexp.Compile(name)
@@ -40,15 +43,15 @@ func staleTestSelectors(t *tree) (found []finding) {
 	return found
 }
 
-// expandVariables substitutes the shell variables that a script sets to single-quoted strings or to arrays.
+// expandVariables substitutes the shell variables that a script sets to single-quoted strings.
 // It also undoes make's doubling of the dollar sign.
 func expandVariables(script string) string {
 	values := map[string]string{}
 	for _, m := range shellAssignment.FindAllStringSubmatch(script, -1) {
-		values[m[1]] += m[2] + m[3]
+		values[m[1]] += m[2]
 	}
 	return shellVariable.ReplaceAllStringFunc(strings.ReplaceAll(script, "$$", "$"), func(use string) string {
-		if value, ok := values[strings.Trim(use, "${}[@]")]; ok {
+		if value, ok := values[use[1:]]; ok {
 			return value
 		}
 		return use

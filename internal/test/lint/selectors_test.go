@@ -13,7 +13,7 @@ func TestStaleTestSelectors(t *testing.T) {
 		{"deploy/a.sh", "go test -run One ./b", "One matches no test"},
 		{"deploy/a.sh", "go test -skip 'One|Two' ./...", ""},
 		{"deploy/a.sh", "p='^Test(One'\np+='|Gone)$'\ngo test -skip \"$p|Two\"", "a.sh:3: ^TestGone$ matches no test"},
-		{"deploy/a.sh", "in=(./b ./c)\ngo test -run One \"${in[@]}\"", "One matches no test"},
+		{"deploy/a.sh", `go test -run "$(tests large)"`, ""},
 	} {
 		tree := newTree()
 		for _, f := range [][2]string{{"a/a_test.go", "package a\nfunc TestOne() {}\nfunc TestTwo() {}"}, {c.path, c.text}} {

@@ -16,4 +16,6 @@
 //
 // "go test -v -run ClusterCost -cost" measures the leader's CPU time per command with and without
 // --cluster, which may add at most 20 %.
+//
+//test:compat
 package rediscompat

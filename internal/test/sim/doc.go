@@ -35,4 +35,6 @@
 //     server waits 20 s for a leader that is paused just then. All servers reach all routers during a check.
 //   - A server that was given up during --adopt, and returns with its data: docs/recovery.md describes what
 //     happens to writes that only it has, but that is not checked.
+//
+//test:norace
 package sim

@@ -2,4 +2,6 @@
 //
 // It is the reference model for valuelog. Applied state lives in the Store, synced state lives in its
 // Volume, and a crash keeps only the Volume.
+//
+//test:norace
 package memstore

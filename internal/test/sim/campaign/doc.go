@@ -58,4 +58,6 @@
 // Faults are not skipped for the sake of collections. Instead, the injector excuses the records that it may
 // have destroyed (excuses.go). Commands on the key of such a page may fail with the error for a lost page.
 // If it is a key's own record, the key's history ends there, and the clients continue with new keys.
+//
+//test:norace
 package campaign

@@ -4,4 +4,6 @@
 // part of the unsynced data in a crash. The real engine runs side by side with the model: every result, and
 // the state recovered after a crash, must match the model's (model_check.go). The engine compacts
 // synchronously, in the calls that make compaction due, so the same calls always leave the same bytes.
+//
+//test:norace
 package serverdisk

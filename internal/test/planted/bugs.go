@@ -160,6 +160,7 @@ var Bugs = []Info{
 	{"PushOvertakes", ruleQueue, "a client-cache invalidation overtakes the reply that carries the old value", 0},
 	{"HalfAStep", ruleAtomicStep, "a raft member keeps the previous leader's incomplete step, and prepends it to the next one", 0},
 	{"AppendUnsynced", ruleCommitted, "a raft member acknowledges log entries without an fsync", 0},
+	{"LogUnsynced", ruleCommitted, "the journal writes the raft log without an fsync", 0},
 	{"HungLeaderStays", ruleServe, "a leader whose disk hangs does not step down", 0},
 	{"SlowLeaderStays", ruleServe, "a leader with a slow disk does not step down", 0},
 	{"StuckLeaderStays", ruleServe, "a leader whose core is unresponsive does not step down", 0},

@@ -42,7 +42,9 @@ func (lc *livenessChecker) checkRefusal(c *oracle.Call) {
 	}
 	switch c.Fault {
 	case fault.Busy, fault.NoBuffer:
-		foreign := func(o *oracle.Call) bool { return o.Key == c.Key && o.In.Tag == 0 && o.In.Cmd == command.Set && !o.Repeats }
+		foreign := func(o *oracle.Call) bool {
+			return o.Key == c.Key && o.In.Tag == 0 && o.In.Cmd == command.Set && !o.Repeats
+		}
 		if c.Ahead+lc.calls.issued[c.Key]-c.Before >= contendedCalls || slices.ContainsFunc(lc.calls.history.Calls, foreign) {
 			return
 		}

@@ -93,6 +93,9 @@ func (r *run) runRaftStep(i int, s *Step) {
 	r.group.Reseed(uint64(s.Which), uint64(s.Roll))
 	r.clients.routes.rng = rand.New(rand.NewPCG(uint64(s.Roll), uint64(s.Which)))
 	r.runStep(i, s)
+	if s.Category == finalScenario && r.p.Duplication >= 2 && r.p.hasHighLimits() {
+		scripted(partialMultiKeyWrite)(r, s) // only these few runs can show an early reply with too few copies
+	}
 	if rt := r.group.AnyLeader(); rt != nil {
 		r.w.As(rt, func() { r.rebalance.moveReplicas(s) })
 	}

@@ -3,6 +3,7 @@ package campaign
 import (
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/test/sim"
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
@@ -126,7 +127,7 @@ func (cw *collectionWorkload) raceWatchers() {
 			if cw.clients[client].watches != h {
 				call(client, asCommand, statement("watch", watched[i]))
 			} else {
-				call(client, asCommand, pick(g.rng, statement("type", watched[i]), statement("watch", "cl")))
+				call(client, asCommand, pick(g.rng, statement("type", watched[i]), statement("watch", "cl"), statement("watch", "ck", "cl")))
 			}
 		}
 		cw.settleCalls()
@@ -176,4 +177,8 @@ func (g *collectionGenerator) drawOnKey(key string) oracle.Statement {
 			return s
 		}
 	}
+}
+
+func (cw *collectionWorkload) isHealthy() bool {
+	return cw.out.Failure == nil && cw.w.Router.Serves() && !slices.ContainsFunc(cw.w.Servers, func(s *sim.Server) bool { return !s.Healthy() })
 }

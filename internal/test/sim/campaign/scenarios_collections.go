@@ -16,7 +16,7 @@ var collectionScenarios = []faultSpec{
 	{"router crash leaves a checkpoint's new roots on one replica", []faultClass{rowRouter, rowPower}, 3, onCollections(unrecordedSwap)},
 	{"writes and renames during page garbage collection", []faultClass{rowDelete}, 6, onCollections(writesDuringCollection)},
 	{"long transactions race each other or a flush", []faultClass{rowClients, rowDelete}, 3, onCollections(racingLongTransactions)},
-	{"WATCH between a write and its checkpoint", []faultClass{rowClients}, 1, onCollections(watchBeforeSwap)},
+	{"WATCH between a write and its checkpoint", []faultClass{rowClients}, 2, onCollections(watchBeforeSwap)},
 	{"collection expires, then router crash and clock set back", []faultClass{rowClocks, rowDelete}, 1, onCollections(expiredTree)},
 	{"producers and blocked workers", []faultClass{rowClients}, 6, onCollections(producersAndWorkers)},
 	{"corrupt pages on one server", []faultClass{rowTorn}, 1, onCollections(corruptPages)},
@@ -25,8 +25,9 @@ var collectionScenarios = []faultSpec{
 // One step in collectionScenarioOneIn is followed by a scenario.
 const collectionScenarioOneIn = 29
 
-// One step in watchRaceOneIn is followed by contended transactions.
-const watchRaceOneIn = 80
+// One step in watchRaceOneIn is followed by contended transactions. During a fault, which refuses most of
+// them, they are rarer.
+const watchRaceOneIn = 35
 
 // runCollections follows a step with calls of the collection workload, or a scenario.
 func (r *run) runCollections(s *Step) {
@@ -44,7 +45,7 @@ func (r *run) runCollections(s *Step) {
 		cw.sendOnStrings()
 	}
 	switch {
-	case rng.IntN(watchRaceOneIn) == 0:
+	case rng.IntN(watchRaceOneIn) == 0 && (cw.isHealthy() || rng.IntN(8) == 0):
 		cw.raceWatchers()
 	case !r.p.Collections:
 	case r.p.Scripts && rng.IntN(25) == 0:
@@ -264,14 +265,16 @@ func racingLongTransactions(c *collectionScenario) bool {
 
 // watchBeforeSwap watches a key whose checkpoint is still being written. The swap must not abort the
 // transaction.
-func watchBeforeSwap(c *collectionScenario) bool {
-	fill := c.generator.drawFill(0)
-	fill.Argv = fill.Argv[:8] // few enough for an ordinary run, which does not wait for its checkpoint
-	c.call(0, asCommand, fill)
-	c.call(1, asCommand, statement("watch", oracle.CollectionKey(0)))
-	c.advance(5 * step.TickInterval)
-	sent := c.call(1, asTransaction, statement("type", oracle.CollectionKey(0)))
-	c.w.Settle()
+func watchBeforeSwap(c *collectionScenario) (sent bool) {
+	for range 5 { // not every write starts a checkpoint
+		fill := c.generator.drawFill(0)
+		fill.Argv = fill.Argv[:pick(c.rng, 4, 8)] // an ordinary run, which does not wait for its checkpoint
+		c.call(0, asCommand, fill)
+		c.call(1, asCommand, statement("watch", oracle.CollectionKey(0)))
+		c.advance(2 * step.TickInterval)
+		sent = c.call(1, asTransaction, statement("type", oracle.CollectionKey(0))) || sent
+		c.w.Settle()
+	}
 	return sent
 }
 

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/test/sim"
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
@@ -51,10 +50,6 @@ func contendingScripts(c *collectionScenario) bool {
 		}
 	}
 	return false
-}
-
-func (c *collectionScenario) isHealthy() bool {
-	return c.out.Failure == nil && c.w.Router.Serves() && !slices.ContainsFunc(c.w.Servers, func(s *sim.Server) bool { return !s.Healthy() })
 }
 
 // passTick gives a script its next time slice, and audits the core.

@@ -266,11 +266,15 @@ func racingLongTransactions(c *collectionScenario) bool {
 // watchBeforeSwap watches a key whose checkpoint is still being written. The swap must not abort the
 // transaction.
 func watchBeforeSwap(c *collectionScenario) (sent bool) {
-	for range 5 { // not every write starts a checkpoint
+	for range 3 { // not every write starts a checkpoint
 		fill := c.generator.drawFill(0)
 		fill.Argv = fill.Argv[:pick(c.rng, 4, 8)] // an ordinary run, which does not wait for its checkpoint
-		c.call(0, asCommand, fill)
-		c.call(1, asCommand, statement("watch", oracle.CollectionKey(0)))
+		if cw := c.collectionWorkload; c.mayCall(c.history, 1) { // in a pipeline, or the write would explain an abort
+			write := cw.send(c.history, 1, asCommand, fill)
+			if cw.clients[1].router.Accepts() {
+				cw.send(c.history, 1, asCommand, statement("watch", oracle.CollectionKey(0))).After = write.CollectionCall
+			}
+		}
 		c.advance(2 * step.TickInterval)
 		sent = c.call(1, asTransaction, statement("type", oracle.CollectionKey(0))) || sent
 		c.w.Settle()

@@ -68,6 +68,27 @@ func TestReadIndexRoundMustStartAfterCommand(t *testing.T) {
 	b.want("+PONG")
 }
 
+// An event loop may stall between reading the next round and recording it. It must not cancel the round that
+// a later command needs.
+func TestDelayedLoopKeepsWantedRound(t *testing.T) {
+	var rounds []func()
+	s := &Server{cfg: Config{ConfirmLeadership: func(yes func()) { rounds = append(rounds, yes) }}}
+	g, blocked := &s.gate, new(Conn)
+	g.init(s)
+	stale := g.next.Load()
+	g.requireNextRound(new(Conn))
+	s.StartReadIndex()
+	g.requireNextRound(new(Conn))
+	g.requireLatestRound(blocked)
+
+	current := g.next.Swap(stale) // the stalled loop continues with the value that it has read
+	g.requireNextRound(blocked)
+	g.next.Store(current)
+	if rounds[0](); len(rounds) != 2 || blocked.round.Load() != 2 {
+		t.Errorf("%d rounds have started, and the reply needs round %d; want 2 and 2", len(rounds), blocked.round.Load())
+	}
+}
+
 // An invalidation that is redirected to another connection does not overtake the reply that it invalidates.
 func TestRedirectedPushWaits(t *testing.T) {
 	s, rounds := startGated(t)

@@ -34,6 +34,7 @@ type Conn struct {
 
 	socket   net.Conn
 	silence  atomic.Int64 // nanoseconds for which a reply has been due and no byte has moved
+	unsent   atomic.Bool  // part of a command has not been offered to the socket, so the server can't reply
 	writeMu  sync.Mutex   // held for a whole pipeline, so that no PING enters a transaction
 	out      *bufio.Writer
 	answered chan struct{} // signaled when mu.awaited reaches 0
@@ -52,6 +53,8 @@ type Conn struct {
 func (c *Conn) send(commands int, write func(*bufio.Writer) error, read func(*Reader) error) error {
 	c.writeMu.Lock()
 	defer c.writeMu.Unlock()
+	c.unsent.Store(commands > 0 || c.out.Buffered() > 0)
+	defer func() { c.unsent.Store(c.out.Buffered() > 0) }()
 	c.mu.Lock()
 	for range commands {
 		c.mu.due = append(c.mu.due, read)
@@ -188,7 +191,7 @@ func (s timedSocket) Read(p []byte) (int, error) {
 			return 0, s.lose(err)
 		}
 		s.mu.Lock()
-		due := len(s.mu.due) > 0
+		due := len(s.mu.due) > 0 && !s.unsent.Load()
 		s.mu.Unlock()
 		if timeout := s.ReplyTimeout(); due && s.silence.Add(int64(silenceTick)) > int64(timeout) {
 			return 0, s.lose(fmt.Errorf("%w within %s (--timeout)", ErrSilent, timeout))
@@ -197,6 +200,8 @@ func (s timedSocket) Read(p []byte) (int, error) {
 }
 
 func (s timedSocket) Write(p []byte) (int, error) {
+	s.unsent.Store(false) // a blocked write counts as silence
+	defer s.unsent.Store(true)
 	for part := range slices.Chunk(p, writeBytes) {
 		if _, err := s.socket.Write(part); err != nil {
 			return 0, s.lose(err)

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/test/fakerouter"
 )
 
@@ -55,6 +56,27 @@ func TestOnlySilenceTimesOut(t *testing.T) {
 		})
 		if _, silence := c.Call("FREEZE"); err != nil || got != "AB" || !errors.Is(silence, ErrSilent) || !IsTransient(silence) {
 			t.Error(got, err, silence)
+		}
+	})
+}
+
+// The time for which a command waits for its file or in the buffer is not the server's silence. A blocked
+// write is.
+func TestUnsentCommandDoesNotTimeOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		go func() {
+			_, _ = NewReader(far).ReadReply()
+			_, _ = io.WriteString(far, "+OK\r\n")
+		}()
+		c := open(t.Context(), near, Options{ReplyTimeout: func() time.Duration { return silenceTick / 2 }})
+		defer c.Close()
+		value, file := io.Pipe()
+		time.AfterFunc(silenceTick*3/2, func() { _, _ = io.WriteString(file, "v") })
+		err := cmp.Or(c.SendSet(&dump.Record{Size: 1, Value: value}), Sleep(t.Context(), silenceTick), c.Wait())
+		<-c.ended // the server does not accept the keepalive
+		if _, blocked := c.Call("PING"); err != nil || !errors.Is(blocked, ErrSilent) {
+			t.Error(err, blocked)
 		}
 	})
 }

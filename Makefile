@@ -13,7 +13,7 @@ export GO_IMAGE
 FUZZTIME ?= 60s
 SOAK_PHASES := steady,sessions,operations,idle
 # The settings of deploy/test.sh, so that both share the build cache.
-BUILD_ENV = CGO_ENABLED=0 GOFLAGS="$$(go env GOFLAGS) -trimpath"
+BUILD_ENV = GOGC=400 CGO_ENABLED=0 GOFLAGS="$$(go env GOFLAGS) -trimpath"
 
 # Helm and Kubernetes are built once, and without optimization, which is faster.
 TOOLS := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/distributedstorage

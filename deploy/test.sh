@@ -34,6 +34,9 @@ racetest() {
 cores=$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN)
 parallel=(-p $((cores + 1)) -parallel $((2 * cores)))
 
+# Compilers and small tests spend a quarter of their time on garbage collection. Real processes keep their default.
+gc=400
+
 # These are assignments because set -e ignores a command substitution that fails in an argument.
 all=$(go list -find -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | sed 's,^[^/]*/[^/]*/[^/]*,.,')
 # Each line is a directive, a package and, unless the directive is the package's, a test.
@@ -57,7 +60,7 @@ tier_unit() {
 	section "unit tests, in-process stores, simulator scenarios, lint rules"
 	# With TEST_TOOLS=off the result does not depend on the programs that this machine has. The other tiers run
 	# the tests that need one.
-	TEST_TOOLS=off gotest "${parallel[@]}" -skip "$(tests 'large|compat')" $unit
+	GOGC=$gc TEST_TOOLS=off gotest "${parallel[@]}" -skip "$(tests 'large|compat')" $unit
 }
 
 tier_integration() {
@@ -81,7 +84,7 @@ tier_sim() {
 	section "2,000 simulator seeds, and the planted bugs that a few seeds catch"
 	go run ./internal/test/sim/run -quiet -seeds 2000
 	overlay=$(internal/test/planted/overlay.sh)
-	gotest -short -overlay "$overlay" -timeout 30m -run TestPlanted ./internal/test/sim ./internal/test/sim/campaign
+	GOGC=$gc gotest -short -overlay "$overlay" -timeout 30m -run TestPlanted ./internal/test/sim ./internal/test/sim/campaign
 }
 
 tier_compat() {

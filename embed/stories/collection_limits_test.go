@@ -23,7 +23,7 @@ func jobs(n int) []any {
 }
 
 func redisClient(t *testing.T, c *embedtest.Cluster) *redis.Client {
-	db := redis.NewClient(&redis.Options{Addr: c.Addr(), MaxRetries: -1})
+	db := redis.NewClient(&redis.Options{Addr: c.Addr(), MaxRetries: -1, ReadTimeout: embedtest.Limit})
 	t.Cleanup(func() { db.Close() })
 	return db
 }

@@ -15,8 +15,9 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
+// testContext bounds a whole test, which shares the cores with others.
 func testContext(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), embedtest.Limit)
+	ctx, cancel := context.WithTimeout(context.Background(), 5*embedtest.Limit)
 	t.Cleanup(cancel)
 	return ctx
 }

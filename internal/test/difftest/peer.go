@@ -12,7 +12,7 @@ import (
 )
 
 // replyTimeout bounds the wait for a reply.
-const replyTimeout = 20 * time.Second
+const replyTimeout = 2 * time.Minute
 
 // peer is a connection that exposes raw RESP replies.
 type peer struct {

@@ -39,6 +39,7 @@ func StartRedis(t testing.TB, settings ...string) string {
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	socket := filepath.Join(dir, "s")
 	cmd := exec.Command(program, append([]string{"--port", "0", "--unixsocket", socket, "--save", "", "--appendonly", "no", "--dir", dir}, settings...)...)
+	cmd.Env = append(os.Environ(), "LC_ALL=C") // SORT ALPHA follows the locale
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)

@@ -59,7 +59,6 @@ EXPIRETIME|TYPE @sketch|@index|l2|spare
 
 // RunSearches is like RunCollections, for SORT, HyperLogLog and the geospatial commands.
 func RunSearches(t *testing.T, addr string, programs, length int) (commands int) {
-	t.Setenv("LC_ALL", "C") // for SORT ALPHA in Redis
 	theirs := StartRedis(t)
 	for seed := range programs {
 		t.Run(fmt.Sprintf("searches=%d", seed), func(t *testing.T) {

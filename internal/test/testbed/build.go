@@ -18,7 +18,7 @@ type Binaries struct{ Router, Server, Dsctl string }
 // Build compiles the binaries into dir, either as for the images or with the race detector, which needs
 // cgo.
 func Build(dir string, race bool) (Binaries, error) {
-	args, cgo := []string{"build", "-buildvcs=false", "-o", dir + string(filepath.Separator)}, "CGO_ENABLED=0"
+	args, cgo := []string{"build", "-buildvcs=false", "-ldflags=-w", "-o", dir + string(filepath.Separator)}, "CGO_ENABLED=0"
 	if race {
 		args, cgo = append(args, "-race"), "CGO_ENABLED=1"
 	}

@@ -1,6 +1,7 @@
 package pubsub
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -160,7 +161,7 @@ func (b *Broker) NumSubscriptions(id step.ConnID, k Kind) int {
 // SubscriptionNames returns a client's channels or patterns of kind k, sorted.
 func (b *Broker) SubscriptionNames(id step.ConnID, k Kind) []string {
 	if c := b.clients[id]; c != nil {
-		return sortedKeys(c.subscriptions[k])
+		return slices.Sorted(maps.Keys(c.subscriptions[k]))
 	}
 	return nil
 }
@@ -214,7 +215,7 @@ func (b *Broker) Publish(k Kind, name, text []byte) (sent int) {
 // Channels returns the channels that have subscribers and match pattern, sorted. A nil pattern matches all.
 // k is Channel or Shard.
 func (b *Broker) Channels(k Kind, pattern []byte) []string {
-	list := sortedKeys(b.subscribers[k])
+	list := slices.Sorted(maps.Keys(b.subscribers[k]))
 	if pattern == nil {
 		return list
 	}
@@ -264,13 +265,4 @@ func (b *Broker) FeedMonitors(line []byte) {
 			b.Post(id, m)
 		}
 	}
-}
-
-func sortedKeys[V any](m map[string]V) []string {
-	list := make([]string, 0, len(m))
-	for name := range m {
-		list = append(list, name)
-	}
-	slices.Sort(list)
-	return list
 }

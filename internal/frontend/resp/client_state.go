@@ -64,8 +64,6 @@ type State struct {
 	Blocked       bool // a blocking command is pending
 	Subscriptions Subscriptions
 	InputBytes    int // received but not yet parsed
-	PendingBytes  int // total length of the commands that await a reply
-	OutputBytes   int // replies that are not yet sent
 }
 
 // Subscriptions describes the push messages that a client receives, as CLIENT LIST shows them.

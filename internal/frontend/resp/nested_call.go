@@ -20,7 +20,7 @@ type nestedCall struct {
 // start runs the handler. The requests get the tags of the sequence number seq.
 func (n *nestedCall) start(cmd *commandSpec, argv [][]byte, seq uint64, store command.Store) {
 	n.slot[0], n.replies = slot{}, replyQueue{slots: n.slot[:], head: seq, tail: seq}
-	n.requests = requestWriter{client: &n.client, replies: &n.replies}
+	n.requests = requestWriter{client: &n.client}
 	n.call = call{client: &n.client, replies: &n.replies, requests: &n.requests, stats: &n.stats, cmd: cmd, argv: argv, nested: true, store: store}
 	cmd.run(n.handlers, &n.call)
 }

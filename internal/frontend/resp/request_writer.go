@@ -7,8 +7,7 @@ import (
 
 // requestWriter builds a session's requests to the core and tracks the work in flight.
 type requestWriter struct {
-	client  *clientState
-	replies *replyQueue
+	client *clientState
 
 	batch      []step.Input // requests of the current Feed or Resume
 	seq        uint64       // sequence number of the latest command that reserved a slot

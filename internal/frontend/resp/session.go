@@ -34,7 +34,7 @@ func New(id step.ConnID, limits *Limits, host Host) *Session {
 	s.stats = statsRecorder{host: host, client: &s.client}
 	s.replies.stats = &s.stats
 	s.requests = requestWriter{
-		client: &s.client, replies: &s.replies,
+		client:  &s.client,
 		window:  valueWindow{estimate: limits.MaxValue, size: limits.ValueWindow},
 		overlap: overlapWindow{cost: maxOverlapCost / 4},
 	}
@@ -178,7 +178,6 @@ func (s *Session) State() State {
 	st := s.client.State
 	st.Paused, st.Blocked = s.dispatcher.wait == waitPause, s.Blocked()
 	st.InputBytes = len(s.input.unparsed())
-	st.PendingBytes, st.OutputBytes = s.replies.requestBytes, s.replies.unsentBytes()
 	return st
 }
 

@@ -15,12 +15,8 @@ func RunCollections(t *testing.T, addr string, programs, length int) (commands i
 	theirs := StartRedis(t)
 	for seed := range programs {
 		t.Run(fmt.Sprintf("collections=%d", seed), func(t *testing.T) {
-			p := collectionProgram{t: t, pair: pair{dial(t, addr), dial(t, theirs)}, g: newCollectionGenerator(seed)}
-			p.g.counted, p.resp3 = seed%3 == 0, seed%2 == 1
-			if p.resp3 {
-				useRESP3(t, p.store, p.redis)
-			}
-			p.call(exactly, "FLUSHALL")
+			p := startProgram(t, addr, theirs, seed)
+			p.g.counted = seed%3 == 0
 			if seed%3 == 1 {
 				p.subscribe(pair{dial(t, addr), dial(t, theirs)})
 			}
@@ -43,9 +39,18 @@ type collectionProgram struct {
 	t *testing.T
 	pair
 	g          *collectionGenerator
-	resp3      bool
 	subscriber *pair // receives keyspace notifications, if they are compared
 	commands   int
+}
+
+// startProgram connects to the store and to Redis, with RESP3 if the seed is odd, and empties both.
+func startProgram(t *testing.T, store, redis string, seed int) collectionProgram {
+	p := collectionProgram{t: t, pair: pair{dial(t, store), dial(t, redis)}, g: newCollectionGenerator(seed)}
+	if seed%2 == 1 {
+		useRESP3(t, p.store, p.redis)
+	}
+	p.call(exactly, "FLUSHALL")
+	return p
 }
 
 func (p *collectionProgram) subscribe(subscriber pair) {
@@ -81,6 +86,14 @@ func (p *collectionProgram) runPipeline() {
 		}
 		list = append(list, drawn...)
 	}
+	p.comparePipeline(list, transaction)
+	if p.g.rng.Intn(20) == 0 {
+		p.compareKey(p.g.pick(collectionKeys...))
+	}
+}
+
+// comparePipeline compares the replies to the commands, and their notifications if there is a subscriber.
+func (p *collectionProgram) comparePipeline(list []command, transaction bool) {
 	if transaction {
 		p.compareTransaction(list)
 	} else {
@@ -90,9 +103,6 @@ func (p *collectionProgram) runPipeline() {
 		if got, want := p.readEvents(p.subscriber.store), p.readEvents(p.subscriber.redis); !slices.Equal(got, want) {
 			p.t.Fatalf("notifications of %v\nstore %q\nredis %q", list, got, want)
 		}
-	}
-	if p.g.rng.Intn(20) == 0 {
-		p.compareKey(p.g.pick(collectionKeys...))
 	}
 }
 

@@ -3,6 +3,7 @@ package difftest
 import (
 	"fmt"
 	"io"
+	"maps"
 	"math/rand"
 	"slices"
 	"strconv"
@@ -201,10 +202,5 @@ func walk(p *peer, words []string) (string, error) {
 			break
 		}
 	}
-	var keys []string
-	for k := range seen {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return fmt.Sprintf("%q", keys), nil
+	return fmt.Sprintf("%q", slices.Sorted(maps.Keys(seen))), nil
 }

@@ -62,12 +62,8 @@ func RunSearches(t *testing.T, addr string, programs, length int) (commands int)
 	theirs := StartRedis(t)
 	for seed := range programs {
 		t.Run(fmt.Sprintf("searches=%d", seed), func(t *testing.T) {
-			p := searchProgram{collectionProgram: collectionProgram{t: t, pair: pair{dial(t, addr), dial(t, theirs)}, g: newCollectionGenerator(seed)}}
+			p := searchProgram{collectionProgram: startProgram(t, addr, theirs, seed)}
 			p.g.size, p.g.integers = min(p.g.size, 3000), seed%4 != 3
-			if seed%2 == 1 {
-				useRESP3(t, p.store, p.redis)
-			}
-			p.call(exactly, "FLUSHALL")
 			if seed%3 == 1 {
 				p.subscribe(pair{dial(t, addr), dial(t, theirs)})
 			}
@@ -184,16 +180,7 @@ func (p *searchProgram) runPipeline() {
 		}
 		list = append(list, c)
 	}
-	if transaction {
-		p.compareTransaction(list)
-	} else {
-		p.compareAll(list)
-	}
-	if p.subscriber != nil {
-		if got, want := p.readEvents(p.subscriber.store), p.readEvents(p.subscriber.redis); !slices.Equal(got, want) {
-			p.t.Fatalf("notifications of %v\nstore %q\nredis %q", list, got, want)
-		}
-	}
+	p.comparePipeline(list, transaction)
 	p.compareDistances()
 }
 

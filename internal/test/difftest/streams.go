@@ -14,13 +14,9 @@ func RunStreams(t *testing.T, addr string, programs, length int) (commands int) 
 	for seed := range programs {
 		t.Run(fmt.Sprintf("streams=%d", seed), func(t *testing.T) {
 			p := streamProgram{
-				collectionProgram{t: t, pair: pair{dial(t, addr), dial(t, theirs)}, g: newCollectionGenerator(seed)},
+				startProgram(t, addr, theirs, seed),
 				streamGenerator{Rand: rand.New(rand.NewSource(int64(seed))), burst: []int{3, 20, 150}[seed%3], width: []int{1, 30, 700}[seed/3%3]},
 			}
-			if seed%2 == 1 {
-				useRESP3(t, p.store, p.redis)
-			}
-			p.call(exactly, "FLUSHALL")
 			if seed%4 < 2 {
 				p.subscribe(pair{dial(t, addr), dial(t, theirs)})
 				p.call(exactly, "CONFIG", "SET", "notify-keyspace-events", "Kg$tn")

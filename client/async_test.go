@@ -9,13 +9,14 @@ import (
 
 	"github.com/distributedstorage/ds/client"
 	"github.com/distributedstorage/ds/internal/test/fakerouter"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestSendGetUsesReplyBuffer(t *testing.T) {
 	_, c := startRouterAndClient(t)
-	check(t, c.SendSet("k", []byte("v")))
-	check(t, c.SendGet("k"))
-	check(t, c.SendGet("absent"))
+	require.NoError(t, c.SendSet("k", []byte("v")))
+	require.NoError(t, c.SendGet("k"))
+	require.NoError(t, c.SendGet("absent"))
 
 	got, err := c.Wait(testContext(t), "k")
 	if err != nil || string(got) != "v" {
@@ -36,12 +37,12 @@ func TestGetAndContainsBeforeAndAfterReply(t *testing.T) {
 	r, c := startRouterAndClient(t)
 	open, script, _ := blockedReply("v")
 	r.SetReply("GET k", script)
-	check(t, c.SendGet("k"))
+	require.NoError(t, c.SendGet("k"))
 	if _, err := c.Get("k"); !errors.Is(err, client.ErrNotArrived) || c.Contains("k") {
 		t.Fatalf("before the reply: %v", err)
 	}
 	open()
-	check(t, c.SendGet("later"))
+	require.NoError(t, c.SendGet("later"))
 	_, _ = c.Wait(testContext(t), "later") // replies arrive in order, so k's has arrived too
 	if !c.Contains("k") || c.Contains("later") {
 		t.Fatal("Contains does not match the buffered replies")
@@ -53,10 +54,10 @@ func TestGetAndContainsBeforeAndAfterReply(t *testing.T) {
 
 func TestSecondSendGetSupersedesFirst(t *testing.T) {
 	_, c := startRouterAndClient(t)
-	check(t, c.SendSet("k", []byte("old")))
-	check(t, c.SendGet("k"))
-	check(t, c.SendSet("k", []byte("new")))
-	check(t, c.SendGet("k"))
+	require.NoError(t, c.SendSet("k", []byte("old")))
+	require.NoError(t, c.SendGet("k"))
+	require.NoError(t, c.SendSet("k", []byte("new")))
+	require.NoError(t, c.SendGet("k"))
 	if v, err := c.Wait(testContext(t), "k"); err != nil || string(v) != "new" {
 		t.Fatalf("got %q, %v", v, err)
 	}
@@ -67,9 +68,9 @@ func TestKeysAreEmptiedByReadingThem(t *testing.T) {
 	if keys := c.Keys(); len(keys) != 0 {
 		t.Fatalf("before SendGetKeys: %q", keys)
 	}
-	check(t, c.SendSet("a", nil))
-	check(t, c.SendSet("b", nil))
-	check(t, c.SendGetKeys())
+	require.NoError(t, c.SendSet("a", nil))
+	require.NoError(t, c.SendSet("b", nil))
+	require.NoError(t, c.SendGetKeys())
 	keys, err := c.WaitKeys(testContext(t))
 	slices.Sort(keys)
 	if err != nil || !slices.Equal(keys, []string{"a", "b"}) {
@@ -79,7 +80,7 @@ func TestKeysAreEmptiedByReadingThem(t *testing.T) {
 		t.Fatalf("read twice: %q", keys)
 	}
 	r.SetReply("DS KEYS", fakerouter.Error("BUSY a limit is reached"))
-	check(t, c.SendGetKeys())
+	require.NoError(t, c.SendGetKeys())
 	if _, err := c.WaitKeys(testContext(t)); !errors.Is(err, client.ErrBusy) {
 		t.Fatalf("a rejected request: %v", err)
 	}
@@ -89,13 +90,13 @@ func TestSettleReportsFailedSets(t *testing.T) {
 	var failed []string
 	r, c := startRouterAndClient(t, client.OnSetFailed(func(key string, err error) { failed = append(failed, key) }))
 	r.SetReply("SET bad v", fakerouter.Error("NOSERVER no server"))
-	check(t, c.SendSet("good", []byte("v")))
-	check(t, c.SendSet("bad", []byte("v")))
+	require.NoError(t, c.SendSet("good", []byte("v")))
+	require.NoError(t, c.SendSet("bad", []byte("v")))
 	err := c.Settle(testContext(t))
 	if !errors.Is(err, client.ErrNoServer) || !strings.Contains(err.Error(), `"bad"`) {
 		t.Fatalf("Settle: %v", err)
 	}
-	check(t, c.Settle(testContext(t)))
+	require.NoError(t, c.Settle(testContext(t)))
 	c.TurnOff() // waits for the goroutine that runs the callback
 	if !slices.Equal(failed, []string{"bad"}) {
 		t.Fatalf("the hook saw %q", failed)
@@ -110,12 +111,12 @@ func TestOrderOfSendsIsKeptAcrossStyles(t *testing.T) {
 		want = append(want, line)
 		value := []byte(fmt.Sprint(i))
 		if i%500 == 0 {
-			check(t, c.Set(testContext(t), "k", value))
+			require.NoError(t, c.Set(testContext(t), "k", value))
 		} else {
-			check(t, c.SendSet("k", value))
+			require.NoError(t, c.SendSet("k", value))
 		}
 	}
-	check(t, c.Settle(testContext(t)))
+	require.NoError(t, c.Settle(testContext(t)))
 	if got := r.Log(); !slices.Equal(got, want) {
 		t.Fatalf("%d commands arrived, or in another order", len(got))
 	}
@@ -125,13 +126,13 @@ func TestSendCopiesTheValue(t *testing.T) {
 	r, c := startRouterAndClient(t)
 	open, script, reached := blockedReply("x")
 	r.SetReply("GET hold", script)
-	check(t, c.SendGet("hold"))
+	require.NoError(t, c.SendGet("hold"))
 	<-reached
 	value := []byte("mine")
-	check(t, c.SendSet("k", value))
+	require.NoError(t, c.SendSet("k", value))
 	copy(value, "your")
 	open()
-	check(t, c.Settle(testContext(t)))
+	require.NoError(t, c.Settle(testContext(t)))
 	if got := r.Log(); got[len(got)-1] != "SET k mine" {
 		t.Fatalf("sent %q", got[len(got)-1])
 	}
@@ -141,7 +142,7 @@ func TestQueueAndReplyBufferLimits(t *testing.T) {
 	r, c := startRouterAndClient(t, client.QueueBytes(1000), client.StoreBytes(600))
 	open, script, reached := blockedReply("x")
 	r.SetReply("GET hold", script)
-	check(t, c.SendGet("hold"))
+	require.NoError(t, c.SendGet("hold"))
 	<-reached
 	var err error
 	accepted := 0
@@ -156,7 +157,7 @@ func TestQueueAndReplyBufferLimits(t *testing.T) {
 		t.Fatalf("Settle reports a rejected send: %v", err)
 	}
 	r.SetReply("GET big", strings.Repeat("x", 1000))
-	check(t, c.SendGet("big"))
+	require.NoError(t, c.SendGet("big"))
 	if _, err := c.Wait(testContext(t), "big"); !errors.Is(err, client.ErrFull) {
 		t.Fatalf("a reply that does not fit: %v", err)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -12,12 +11,13 @@ import (
 
 	"github.com/distributedstorage/ds/client"
 	"github.com/distributedstorage/ds/internal/test/fakerouter"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestCallsWithContext(t *testing.T) {
 	_, c := startRouterAndClient(t)
 	ctx := testContext(t)
-	check(t, c.Set(ctx, "k", []byte("v")))
+	require.NoError(t, c.Set(ctx, "k", []byte("v")))
 	if v, err := c.Fetch(ctx, "k"); err != nil || string(v) != "v" {
 		t.Fatalf("Fetch: %q, %v", v, err)
 	}
@@ -45,7 +45,7 @@ func TestDoReturnsNilReplyWithoutError(t *testing.T) {
 
 func TestGetAfterSetPointsToFetch(t *testing.T) {
 	_, c := startRouterAndClient(t)
-	check(t, c.Set(testContext(t), "k", []byte("v")))
+	require.NoError(t, c.Set(testContext(t), "k", []byte("v")))
 	if _, err := c.Get("k"); !errors.Is(err, client.ErrNotArrived) || !strings.Contains(err.Error(), "use Fetch") {
 		t.Fatalf("Get without SendGet: %v", err)
 	}
@@ -58,7 +58,7 @@ func TestSetWithTTL(t *testing.T) {
 		math.MaxInt64: "SET k v px 9223372036855",
 	} {
 		r.SetReply(command, fakerouter.Status("OK"))
-		check(t, c.SetWithTTL(testContext(t), "k", []byte("v"), ttl))
+		require.NoError(t, c.SetWithTTL(testContext(t), "k", []byte("v"), ttl))
 		if sent := r.Log(); sent[len(sent)-1] != command {
 			t.Errorf("TTL %v: sent %q, want %q", ttl, sent[len(sent)-1], command)
 		}
@@ -126,8 +126,8 @@ func TestDatabasesAreIsolated(t *testing.T) {
 	r, zero := startRouterAndClient(t)
 	one := startClient(t, r.Addr(), client.Database(1))
 	ctx := testContext(t)
-	check(t, zero.Set(ctx, "k", []byte("in 0")))
-	check(t, one.Set(ctx, "k", []byte("in 1")))
+	require.NoError(t, zero.Set(ctx, "k", []byte("in 0")))
+	require.NoError(t, one.Set(ctx, "k", []byte("in 1")))
 	for c, want := range map[*client.Client]string{zero: "in 0", one: "in 1"} {
 		if v, err := c.Fetch(ctx, "k"); err != nil || string(v) != want {
 			t.Errorf("%q, %v", v, err)
@@ -145,7 +145,7 @@ func TestPassword(t *testing.T) {
 		c.TurnOff()
 	}
 	c := startClient(t, r.Addr(), client.Password("secret"))
-	check(t, c.Set(testContext(t), "k", nil))
+	require.NoError(t, c.Set(testContext(t), "k", nil))
 }
 
 func TestContextCanceledWhileAwaitingReply(t *testing.T) {
@@ -158,9 +158,7 @@ func TestContextCanceledWhileAwaitingReply(t *testing.T) {
 	go func() { sent <- c.Set(ctx, "k", []byte("v")) }()
 	<-reached
 	go func() { queued <- c.Set(ctx, "behind", []byte("v")) }()
-	for c.Queued() == 0 {
-		runtime.Gosched()
-	}
+	require.Eventually(t, "a queued command", func() bool { return c.Queued() > 0 })
 	cancel()
 	if err := <-sent; !errors.Is(err, client.ErrUnknown) || !errors.Is(err, client.ErrCanceled) || !errors.Is(err, context.Canceled) {
 		t.Errorf("a write that was sent: %v", err)
@@ -177,7 +175,7 @@ func TestStatusCommands(t *testing.T) {
 		[]any{"number", int64(1), "state", "away", "owed", int64(3), "keys", nil, "store-id", nil, "since", int64(6)},
 	})
 	servers, err := c.Servers(testContext(t))
-	check(t, err)
+	require.NoError(t, err)
 	if len(servers) != 2 || *servers[0].Keys != 7 || servers[1].Keys != nil || servers[1].Owed != 3 || servers[1].State != client.Away {
 		t.Errorf("servers: %+v", servers)
 	}
@@ -186,7 +184,7 @@ func TestStatusCommands(t *testing.T) {
 		fakerouter.Map{{"server", int64(0)}, {"state", "away"}, {"version", nil}, {"kind", nil}, {"checksum", nil}, {"owed", int64(1)}},
 	}}, {"buffered", int64(0)}})
 	cause, err := c.Why(testContext(t), "k")
-	check(t, err)
+	require.NoError(t, err)
 	if cause.Home != 2 || len(cause.Copies) != 2 || *cause.Copies[0].Version != "9.0.1" || cause.Copies[1].Kind != nil || !cause.Copies[1].Owed {
 		t.Errorf("why: %+v", cause)
 	}

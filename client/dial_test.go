@@ -3,12 +3,12 @@ package client_test
 import (
 	"context"
 	"errors"
-	"net"
 	"testing"
 	"time"
 
 	"github.com/distributedstorage/ds/client"
 	"github.com/distributedstorage/ds/internal/test/fakerouter"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestDialedClientOutlivesContext(t *testing.T) {
@@ -16,9 +16,9 @@ func TestDialedClientOutlivesContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(testContext(t))
 	c, err := client.Dial(ctx, r.Addr())
 	cancel()
-	check(t, err)
-	check(t, c.Set(testContext(t), "k", []byte("v")))
-	check(t, c.Close())
+	require.NoError(t, err)
+	require.NoError(t, c.Set(testContext(t), "k", []byte("v")))
+	require.NoError(t, c.Close())
 	if err := c.Set(testContext(t), "k", nil); !errors.Is(err, client.ErrOff) {
 		t.Errorf("Set after Close: %v", err)
 	}
@@ -31,8 +31,7 @@ func TestDialFailures(t *testing.T) {
 		t.Errorf("without the password: %v, %v", c, err)
 	}
 
-	silent, err := net.Listen("tcp", "127.0.0.1:0") // the kernel accepts connections, but nothing replies
-	check(t, err)
+	silent := require.Listen(t) // the kernel accepts connections, but nothing replies
 	defer silent.Close()
 	addr := silent.Addr().String()
 	if c, err := client.Dial(context.Background(), addr, client.Timeout(30*time.Millisecond)); c != nil || !errors.Is(err, client.ErrNoRouter) {
@@ -48,10 +47,10 @@ func TestDialFailures(t *testing.T) {
 func TestCloseReportsFailedSendSets(t *testing.T) {
 	r, c := startRouterAndClient(t)
 	r.SetReply("SET bad v", fakerouter.Error("NOSERVER no server"))
-	check(t, c.SendSet("bad", []byte("v")))
+	require.NoError(t, c.SendSet("bad", []byte("v")))
 	if err := c.Close(); !errors.Is(err, client.ErrNoServer) {
 		t.Errorf("Close: %v", err)
 	}
-	check(t, c.Close())
-	check(t, client.New(r.Addr()).Close()) // never started
+	require.NoError(t, c.Close())
+	require.NoError(t, client.New(r.Addr()).Close()) // never started
 }

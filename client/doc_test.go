@@ -4,14 +4,16 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // TestDocumentation checks that the code in the package comment matches Example, which is compiled and run.
 func TestDocumentation(t *testing.T) {
 	doc, err := os.ReadFile("doc.go")
-	check(t, err)
+	require.NoError(t, err)
 	examples, err := os.ReadFile("example_test.go")
-	check(t, err)
+	require.NoError(t, err)
 	var shown strings.Builder
 	for line := range strings.Lines(string(doc)) {
 		if code, ok := strings.CutPrefix(line, "//\t"); ok {

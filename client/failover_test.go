@@ -2,17 +2,16 @@ package client_test
 
 import (
 	"errors"
-	"net"
 	"testing"
 	"time"
 
 	"github.com/distributedstorage/ds/client"
 	"github.com/distributedstorage/ds/internal/test/fakerouter"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestFailsOverBetweenAddresses(t *testing.T) {
-	silent, err := net.Listen("tcp", "127.0.0.1:0") // the kernel accepts connections, but nothing replies
-	check(t, err)
+	silent := require.Listen(t) // the kernel accepts connections, but nothing replies
 	defer silent.Close()
 	leaderless, first, second := fakerouter.Start(t, "127.0.0.1:0"), fakerouter.Start(t, "127.0.0.1:0"), fakerouter.Start(t, "127.0.0.1:0")
 	leaderless.SetReplyToAll(fakerouter.Error("LOADING no router leads"))
@@ -26,7 +25,7 @@ func TestFailsOverBetweenAddresses(t *testing.T) {
 	first.Stop()
 	second.SetReplyToAll(nil)
 	if _, err := c.Fetch(testContext(t), "k"); err != nil { // fails unless a heartbeat detected the loss first
-		check(t, c.Start(testContext(t)))
+		require.NoError(t, c.Start(testContext(t)))
 	}
 	if got, err := c.Fetch(testContext(t), "k"); string(got) != "second" {
 		t.Fatalf("after the loss of the first router: %q, %v", got, err)
@@ -38,7 +37,7 @@ func TestAbortDoesNotWaitForTheRouter(t *testing.T) {
 	open, script, reached := blockedReply(fakerouter.Status("OK"))
 	defer open()
 	r.SetReply("SET k v", script)
-	check(t, c.SendSet("k", []byte("v")))
+	require.NoError(t, c.SendSet("k", []byte("v")))
 	<-reached
 	c.Abort()
 	if err := c.Settle(testContext(t)); !errors.Is(err, client.ErrUnknown) {

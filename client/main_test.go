@@ -9,6 +9,7 @@ import (
 
 	"github.com/distributedstorage/ds/client"
 	"github.com/distributedstorage/ds/internal/test/fakerouter"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -25,9 +26,7 @@ func startClient(t *testing.T, addr string, options ...client.Option) *client.Cl
 	options = append([]client.Option{client.Heartbeat(10 * time.Millisecond)}, options...)
 	c := client.New(addr, options...)
 	t.Cleanup(c.TurnOff)
-	if err := c.Start(testContext(t)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Start(testContext(t)))
 	return c
 }
 
@@ -35,13 +34,6 @@ func startRouterAndClient(t *testing.T, options ...client.Option) (*fakerouter.R
 	t.Helper()
 	r := fakerouter.Start(t, "127.0.0.1:0")
 	return r, startClient(t, r.Addr(), options...)
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // blockedReply returns a scripted reply that signals reached and then blocks until open is called.

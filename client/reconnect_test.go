@@ -3,12 +3,12 @@ package client_test
 import (
 	"context"
 	"errors"
-	"net"
 	"testing"
 	"time"
 
 	"github.com/distributedstorage/ds/client"
 	"github.com/distributedstorage/ds/internal/test/fakerouter"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestClientBeforeRouter(t *testing.T) {
@@ -32,13 +32,13 @@ func TestClientBeforeRouter(t *testing.T) {
 		}
 	}
 	fakerouter.Start(t, addr)
-	check(t, c.Start(testContext(t)))
-	check(t, c.Set(testContext(t), "k", []byte("v")))
+	require.NoError(t, c.Start(testContext(t)))
+	require.NoError(t, c.Set(testContext(t), "k", []byte("v")))
 }
 
 func TestReconnectsByItself(t *testing.T) {
 	r, c := startRouterAndClient(t)
-	check(t, c.Set(testContext(t), "k", []byte("v")))
+	require.NoError(t, c.Set(testContext(t), "k", []byte("v")))
 	addr := r.Addr()
 	r.Stop()
 	for c.SendGet("k") == nil { // until the client detects the loss
@@ -48,7 +48,7 @@ func TestReconnectsByItself(t *testing.T) {
 		t.Fatalf("without a router: %v", err)
 	}
 	fakerouter.Start(t, addr)
-	check(t, c.Start(testContext(t)))
+	require.NoError(t, c.Start(testContext(t)))
 	if _, err := c.Fetch(testContext(t), "k"); !errors.Is(err, client.ErrNoKey) {
 		t.Fatalf("after the router restarted: %v", err)
 	}
@@ -61,12 +61,12 @@ func TestWriteIsNeverSentTwice(t *testing.T) {
 		t.Fatalf("an increment whose reply was lost: %v", err)
 	}
 	r.SetReply("GET k", fakerouter.Hangup)
-	check(t, c.Start(testContext(t)))
+	require.NoError(t, c.Start(testContext(t)))
 	if _, err := c.Fetch(testContext(t), "k"); !errors.Is(err, client.ErrNoRouter) || errors.Is(err, client.ErrUnknown) {
 		t.Fatalf("a read whose reply was lost: %v", err)
 	}
-	check(t, c.Start(testContext(t)))
-	check(t, c.Set(testContext(t), "last", nil))
+	require.NoError(t, c.Start(testContext(t)))
+	require.NoError(t, c.Set(testContext(t), "last", nil))
 	sent := 0
 	for _, line := range r.Log() {
 		if line == "INCR n" {
@@ -93,7 +93,7 @@ func TestIdleConnectionLostBeforeASendLosesNothing(t *testing.T) {
 func TestTurnOffDrainsQueue(t *testing.T) {
 	r, c := startRouterAndClient(t)
 	for range 1000 {
-		check(t, c.SendSet("k", []byte("v")))
+		require.NoError(t, c.SendSet("k", []byte("v")))
 	}
 	c.TurnOff()
 	c.TurnOff()
@@ -113,7 +113,7 @@ func TestTurnOffRightAfterASend(t *testing.T) {
 	r := fakerouter.Start(t, "127.0.0.1:0")
 	for range 30 {
 		c := startClient(t, r.Addr())
-		check(t, c.SendSet("k", []byte("v")))
+		require.NoError(t, c.SendSet("k", []byte("v")))
 		c.TurnOff()
 	}
 	if n := len(r.Log()); n != 30 {
@@ -131,8 +131,7 @@ func TestDisconnectedBeforeFailureIsReported(t *testing.T) {
 }
 
 func freeAddr(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
+	l := require.Listen(t)
 	defer l.Close()
 	return l.Addr().String()
 }

@@ -3,7 +3,6 @@ package embed_test
 import (
 	"encoding/json"
 	"fmt"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -23,6 +22,7 @@ import (
 	"github.com/distributedstorage/ds/internal/router"
 	"github.com/distributedstorage/ds/internal/router/failover"
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -46,7 +46,7 @@ func TestPrometheus(t *testing.T) {
 	var named []string
 	for _, file := range []string{"alerts.yml", "grafana.json"} {
 		text, err := os.ReadFile("../deploy/" + file)
-		check(t, err)
+		require.NoError(t, err)
 		named = append(named, regexp.MustCompile(`ds_\w+`).FindAllString(string(text), -1)...)
 	}
 	slices.Sort(named)
@@ -55,14 +55,13 @@ func TestPrometheus(t *testing.T) {
 	targets := append(startRaftGroup(t), r.OpsAddr(), s.OpsAddr())
 	dir := t.TempDir()
 	config := filepath.Join(dir, "prometheus.yml")
-	check(t, os.WriteFile(config, fmt.Appendf(nil, "scrape_configs: [{job_name: ds, scrape_interval: 200ms, scrape_timeout: 200ms, static_configs: [{targets: [%s]}]}]\n", strings.Join(targets, ", ")), 0o600))
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
+	require.NoError(t, os.WriteFile(config, fmt.Appendf(nil, "scrape_configs: [{job_name: ds, scrape_interval: 200ms, scrape_timeout: 200ms, static_configs: [{targets: [%s]}]}]\n", strings.Join(targets, ", ")), 0o600))
+	l := require.Listen(t)
 	address := l.Addr().String()
-	check(t, l.Close())
+	require.NoError(t, l.Close())
 	cmd := exec.Command(program, "--config.file", config, "--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", address, "--log.level", "error")
 	cmd.Stderr = os.Stderr
-	check(t, cmd.Start())
+	require.NoError(t, cmd.Start())
 	defer func() {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
@@ -93,7 +92,7 @@ func startRaftGroup(t *testing.T) (addresses []string) {
 		metrics := prometheus.NewRegistry()
 		cfg.Router.Data, cfg.Router.Metrics = t.TempDir(), metrics
 		r := failover.New(cfg)
-		check(t, r.Start(t.Context()))
+		require.NoError(t, r.Start(t.Context()))
 		t.Cleanup(r.TurnOff)
 		port := httptest.NewServer(promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
 		t.Cleanup(port.Close)

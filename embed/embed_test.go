@@ -19,6 +19,7 @@ import (
 
 	"github.com/distributedstorage/ds/client"
 	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -90,7 +91,7 @@ func TestRestartKeepsAddresses(t *testing.T) {
 	for retries := 0; retries < 2 && errors.Is(err, syscall.EADDRINUSE); retries++ {
 		err = restartNewRouter(t)
 	}
-	check(t, err)
+	require.NoError(t, err)
 }
 
 // restartNewRouter starts and stops a router twice, and checks its addresses. It returns the error of Start.
@@ -127,7 +128,7 @@ func restartNewRouter(t *testing.T) error {
 func TestOtherDatabasesAreRefused(t *testing.T) {
 	dir := t.TempDir()
 	r := embed.Router(embed.RouterConfig{Data: dir})
-	check(t, r.Start())
+	require.NoError(t, r.Start())
 	r.TurnOff()
 	err := embed.Router(embed.RouterConfig{Data: dir, Databases: 5}).Start()
 	if err == nil || !strings.Contains(err.Error(), "16 databases") {
@@ -141,33 +142,27 @@ func startSingleServerStore(t *testing.T, cfg embed.RouterConfig) (context.Conte
 	t.Helper()
 	cfg.Data, cfg.Ops, cfg.NumberOfServers, cfg.Duplication = t.TempDir(), "127.0.0.1:0", 1, embed.NoDuplication
 	r := embed.Router(cfg)
-	check(t, r.Start())
+	require.NoError(t, r.Start())
 	t.Cleanup(r.TurnOff)
 	s := embed.Server(embed.ServerConfig{Router: r.ServersAddr(), Data: t.TempDir(), Ops: cfg.Ops, Zone: "rack-1"})
-	check(t, s.Start())
+	require.NoError(t, s.Start())
 	t.Cleanup(s.TurnOff)
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	t.Cleanup(cancel)
-	check(t, r.AwaitInSync(ctx))
+	require.NoError(t, r.AwaitInSync(ctx))
 	return ctx, r, s
 }
 
 func TestNoDuplication(t *testing.T) {
 	ctx, r, s := startSingleServerStore(t, embed.RouterConfig{Password: "secret"})
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for status := 0; status != http.StatusOK; { // the server learns of its session later than the router
-		select {
-		case <-tick.C:
-			status, _ = get(t, s.OpsAddr(), "/readyz")
-		case <-ctx.Done():
-			t.Fatal("the server is never ready")
-		}
-	}
+	require.Eventually(t, "a ready server", func() bool { // it learns of its session later than the router
+		status, _ := get(t, s.OpsAddr(), "/readyz")
+		return status == http.StatusOK
+	})
 	c := client.New(r.ClientsAddr(), client.Password("secret"))
 	defer c.TurnOff()
-	check(t, c.Start(ctx))
-	check(t, c.Set(ctx, "k", nil))
+	require.NoError(t, c.Start(ctx))
+	require.NoError(t, c.Set(ctx, "k", nil))
 	if why, err := c.Why(ctx, "k"); err != nil || len(why.Copies) != 1 || *why.Copies[0].Zone != "rack-1" {
 		t.Errorf("%+v, %v", why, err)
 	}
@@ -197,16 +192,9 @@ func get(t *testing.T, addr, path string) (int, string) {
 	t.Helper()
 	web := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	r, err := web.Get("http://" + addr + path)
-	check(t, err)
+	require.NoError(t, err)
 	defer r.Body.Close()
 	body, err := io.ReadAll(r.Body)
-	check(t, err)
+	require.NoError(t, err)
 	return r.StatusCode, string(body)
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

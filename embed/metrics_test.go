@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 var write = flag.Bool("write", false, "renew docs/metrics.md")
@@ -41,7 +42,7 @@ func TestPageOfMetrics(t *testing.T) {
 	const path = "../docs/metrics.md"
 	page := pageHead + "\n## Router\n\n" + sorted(router) + "\n## Three routers\n\n" + sorted(group) + "\n## Server\n\n" + sorted(server)
 	if *write {
-		check(t, os.WriteFile(path, []byte(page), 0o644))
+		require.NoError(t, os.WriteFile(path, []byte(page), 0o644))
 	}
 	if got, err := os.ReadFile(path); err != nil || string(got) != page {
 		t.Errorf("%s does not match /metrics (%v): run this test with -write", path, err)

@@ -2,11 +2,12 @@ package command
 
 import (
 	"fmt"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/allocs"
 )
 
 // expectReplies runs lines of the form "command → reply" or "command → reply (events)".
@@ -91,12 +92,12 @@ func TestHugeRandomCountIsRefusedAtOnce(t *testing.T) {
 	s := newPagedKeyspace(t, inMemory)
 	s.expectReplies("hset hrandfield a 1 → 1\nsadd srandmember a → 1\nzadd zrandmember 1 a → 1")
 	for _, name := range []string{"hrandfield", "srandmember", "zrandmember"} {
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		s.expectReplies(name + " " + name + " -9223372036854770000 → " + ErrReplyTooLarge)
-		s.expectReplies(name + " none -9223372036854770000 → []")
-		if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 32<<20 {
-			t.Errorf("%s allocated %d bytes", name, after.TotalAlloc-before.TotalAlloc)
+		used := allocs.Of(func() {
+			s.expectReplies(name + " " + name + " -9223372036854770000 → " + ErrReplyTooLarge)
+			s.expectReplies(name + " none -9223372036854770000 → []")
+		})
+		if used > 32<<20 {
+			t.Errorf("%s allocated %d bytes", name, used)
 		}
 	}
 }

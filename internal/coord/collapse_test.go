@@ -2,11 +2,11 @@ package coord
 
 import (
 	"fmt"
-	"runtime"
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/test/allocs"
 )
 
 // TestCollapseIsGradual writes 300,000 keys while a server is down. The request table must stay within
@@ -17,20 +17,18 @@ func TestCollapseIsGradual(t *testing.T) {
 	r.core.base.Config.TableBudget = budget
 	r.step(step.Input{Kind: step.InLinkDown, Link: 1})
 	batch := make([]step.Input, 32)
-	var m runtime.MemStats
 	for n := 0; n < 300_000; n += len(batch) {
 		for i := range batch {
 			batch[i] = step.Input{Kind: step.InRequest, Cmd: command.Set, Conn: 1, Key: fmt.Appendf(nil, "debt:%011d", n+i), Args: command.Args{Value: value[:100]}}
 		}
-		runtime.ReadMemStats(&m)
-		before := m.TotalAlloc
-		r.step(batch...)
-		responses := r.responses()
-		seq := r.core.journal.Seq
-		r.step(responses...)
-		r.step(step.Input{Kind: step.InJournalSynced, Seq: seq})
-		runtime.ReadMemStats(&m)
-		if grown := m.TotalAlloc - before; grown > mostAllocated {
+		grown := allocs.Of(func() {
+			r.step(batch...)
+			responses := r.responses()
+			seq := r.core.journal.Seq
+			r.step(responses...)
+			r.step(step.Input{Kind: step.InJournalSynced, Seq: seq})
+		})
+		if grown > mostAllocated {
 			t.Fatalf("after %d keys a step took %d KiB", n, grown>>10)
 		}
 		if size := r.core.hints.Table.Bytes(); size > budget+budget/8 {

@@ -13,6 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 const stringsProtocol = wire.CollectionsProtocol - 1
@@ -33,9 +34,7 @@ func (r *rig) restart(t *testing.T) {
 	cfg.Epoch++
 	r.core = New(cfg)
 	for _, key := range slices.Sorted(maps.Keys(r.rows)) {
-		if err := r.core.Restore([]byte(key), r.rows[key]); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, r.core.Restore([]byte(key), r.rows[key]))
 	}
 	r.e.Reset()
 	r.core.Start(r.now, &r.e)

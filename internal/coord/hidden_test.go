@@ -8,6 +8,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // sent returns the frames of one type that the latest step sent to the servers.
@@ -16,9 +17,7 @@ func (r *rig) sent(t *testing.T, typ wire.Type) (frames []wire.Frame) {
 		for rest := r.e.Lanes[s].Buf; len(rest) > 0; {
 			n := int(binary.LittleEndian.Uint32(rest)) + 4
 			var f wire.Frame
-			if err := wire.Decode(rest[:n], &f); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, wire.Decode(rest[:n], &f))
 			if rest = rest[n:]; f.Type == typ {
 				frames = append(frames, f)
 			}

@@ -8,6 +8,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // Servers of releases up to 0.3.0 accept the write of a very long key only in chunks. They may acknowledge
@@ -28,9 +29,7 @@ func TestLongKeysAreWrittenInChunks(t *testing.T) {
 			continue
 		}
 		var first wire.Frame
-		if err := wire.Decode(lane.Heads[lane.Large[0].Head.From:lane.Large[0].Head.To], &first); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, wire.Decode(lane.Heads[lane.Large[0].Head.From:lane.Large[0].Head.To], &first))
 		ack := wire.Frame{Type: wire.ApplyReply, RequestID: first.RequestID, Head: first.Head, Count: uint32(len(lane.Large) - 1)}
 		acks = append(acks, step.Input{Kind: step.InFrame, Link: lane.Link, Bytes: wire.Append(nil, &ack)})
 	}

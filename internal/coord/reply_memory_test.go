@@ -2,12 +2,12 @@ package coord
 
 import (
 	"fmt"
-	"runtime"
 	"strings"
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/test/allocs"
 )
 
 // TestStampedeRespectsMemoryLimit has many clients read a large member at once. While they do not read their
@@ -65,14 +65,14 @@ func runStampede(t *testing.T, write, read string, keys, size int) {
 			unread, answered = append(unread, r), answered+1
 		}
 	}
-	before := liveHeap()
+	before := allocs.Live()
 	for i := range stampedeClients {
 		q.due = append(q.due, request(read, i))
 	}
 	q.settle()
 	q.wait(40)
 	q.due = nil // its array still has the responses
-	if held := (liveHeap() - before) / size; answered == 0 || answered > 6 || held > stampedeClients*2/3 {
+	if held := int(allocs.Live()-before) / size; answered == 0 || answered > 6 || held > stampedeClients*2/3 {
 		t.Fatalf("with memory for 4 members, %d replies were built and %d members are in memory", answered, held)
 	}
 	for len(unread) > 1 { // the first client never reads
@@ -84,11 +84,4 @@ func runStampede(t *testing.T, write, read string, keys, size int) {
 	if m := &q.core.work.Memory; answered != stampedeClients || m.Used != int64(len(unread[0].Value)) {
 		t.Errorf("%d of %d clients have their replies, and %d bytes are in use", answered, stampedeClients, m.Used)
 	}
-}
-
-func liveHeap() int {
-	var m runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&m)
-	return int(m.HeapAlloc)
 }

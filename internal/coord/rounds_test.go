@@ -17,6 +17,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/test/casefile"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // TestRounds runs rounds/testdata/rounds. A case is a set of simultaneous commands, followed by the
@@ -181,9 +182,7 @@ func (s *scenario) runServers() {
 		for rest := s.e.Lanes[i].Buf; len(rest) > 0; {
 			n := int(binary.LittleEndian.Uint32(rest)) + 4
 			var f wire.Frame
-			if err := wire.Decode(rest[:n], &f); err != nil {
-				s.t.Fatal(err)
-			}
+			require.NoError(s.t, wire.Decode(rest[:n], &f))
 			rest = rest[n:]
 			entry := s.serve(i, &f)
 			if entry != "" && s.core.peers.Servers[i].Lane.From(f.RequestID).From.Caller() == peers.ByRound {

@@ -20,7 +20,6 @@ type rig struct {
 	core    *Core
 	now     step.Now
 	e       step.Effects
-	seq     []uint32 // of the latest frame of each server
 	in      []step.Input
 	buf     []byte
 	records map[kv.Hash]kv.Head // the servers' records
@@ -34,7 +33,7 @@ func newRig(tb testing.TB, durability wire.Durability) *rig {
 	cfg.Durability = durability
 	cfg.Geometry = placement.New(3, 1, 16)
 	cfg.Cluster, cfg.Journal, cfg.Router, cfg.Epoch = kv.ID{1}, kv.ID{2}, 1, 1
-	r := &rig{core: New(cfg), now: step.Now{Wall: 1_700_000_000_000}, seq: make([]uint32, 3), records: map[kv.Hash]kv.Head{}}
+	r := &rig{core: New(cfg), now: step.Now{Wall: 1_700_000_000_000}, records: map[kv.Hash]kv.Head{}}
 	r.core.Start(r.now, &r.e)
 	r.step(step.Input{Kind: step.InJournalSynced, Seq: r.e.JournalSeq})
 	for s := range 3 {

@@ -15,6 +15,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // queueRig is a core whose servers and journal keep records in memory. A client is a letter.
@@ -63,9 +64,7 @@ func (q *queueRig) input(line string) step.Input {
 // deliver steps the core once, and queues the responses of the servers and the journal.
 func (q *queueRig) deliver(in ...step.Input) {
 	q.step(in...)
-	if err := q.core.auditOperations(); err != nil {
-		q.t.Fatal(err)
-	}
+	require.NoError(q.t, q.core.auditOperations())
 	for _, r := range q.e.Replies {
 		if q.onReply != nil {
 			q.onReply(r)
@@ -108,9 +107,7 @@ func (q *queueRig) deliver(in ...step.Input) {
 // serve responds to a read or a write.
 func (q *queueRig) serve(link step.LinkID, frame []byte) {
 	var f wire.Frame
-	if err := wire.Decode(frame, &f); err != nil {
-		q.t.Fatal(err)
-	}
+	require.NoError(q.t, wire.Decode(frame, &f))
 	if q.onFrame != nil {
 		q.onFrame(link, &f)
 	}

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -31,9 +32,7 @@ func start(t *testing.T, p Probe) *Server {
 	reg.MustRegister(c)
 	c.Inc()
 	s := New("127.0.0.1:0", p, reg)
-	if err := s.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Start())
 	t.Cleanup(func() { s.TurnOff(context.Background()) })
 	return s
 }
@@ -42,14 +41,10 @@ func get(t *testing.T, s *Server, path string) (int, string) {
 	t.Helper()
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	r, err := client.Get("http://" + s.Addr() + path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Body.Close()
 	b, err := io.ReadAll(r.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return r.StatusCode, string(b)
 }
 
@@ -162,16 +157,12 @@ func TestConnectionsAreLimited(t *testing.T) {
 	var idle []net.Conn
 	for range maxConns {
 		conn, err := net.Dial("tcp", s.Addr())
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer conn.Close()
 		idle = append(idle, conn)
 	}
 	history, err := net.Dial("tcp", s.Addr())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer history.Close()
 	if n, err := history.Read(make([]byte, 1)); err == nil {
 		t.Errorf("a connection above the limit read %d bytes", n)

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/distributedstorage/ds/internal/coord/status"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // TestClientThroughTheRouter runs one client's commands through the port, the core and three servers.
@@ -24,9 +25,7 @@ func TestClientThroughTheRouter(t *testing.T) {
 	}
 	awaitServers(t, r, status.InSync)
 	conn, err := net.Dial("tcp", r.ClientsAddr())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
 	replies := bufio.NewReader(conn)
 	for _, c := range []struct{ command, want string }{
@@ -58,13 +57,12 @@ func TestClientThroughTheRouter(t *testing.T) {
 			t.Errorf("%s is %v", name, n)
 		}
 	}
-	await(t, "the count of expired keys", func() bool { return counters(t, registry)["ds_expired_keys_total"] == 3 })
+	require.Eventually(t, "the count of expired keys", func() bool { return counters(t, registry)["ds_expired_keys_total"] == 3 })
 	fmt.Fprintf(conn, "INFO stats\r\nCONFIG RESETSTAT\r\n")
 	var stats string
 	for line := ""; line != "+OK\r\n"; stats += line {
-		if line, err = replies.ReadString('\n'); err != nil {
-			t.Fatal(err)
-		}
+		line, err = replies.ReadString('\n')
+		require.NoError(t, err)
 	}
 	if n := counters(t, registry)["ds_expired_keys_total"]; n != 0 || !strings.Contains(stats, "expired_keys:3\r\n") {
 		t.Errorf("after a reset there are %v expired keys, before it INFO said %q", n, stats)

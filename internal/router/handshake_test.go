@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/transport/link"
 )
 
@@ -45,13 +46,9 @@ func TestUnauthenticatedPeersAreRejected(t *testing.T) {
 	}
 
 	known, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	conn := dialUnauthenticated(t, r)
-	if err := link.Authenticate(conn, link.Server, known[:len(known)-1], authTimeout); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, link.Authenticate(conn, link.Server, known[:len(known)-1], authTimeout))
 	write(t, conn, frame(1, "hello"))
 	c.next(t, step.InHello)
 	if n := c.count(step.InHello); n > 0 {

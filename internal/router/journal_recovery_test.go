@@ -21,6 +21,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/router/journal"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // faultyDisk is a file system whose syncs can be made to fail or to be slow.
@@ -58,20 +59,6 @@ func newFaultyDisk(only string) *faultyDisk {
 // testTimeout limits waits for expected events. Only a failing test reaches it.
 const testTimeout = 30 * time.Second
 
-func await(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	deadline := time.After(testTimeout)
-	for !holds() {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
-
 func do(t *testing.T, w *syncClient, do *command.Command, key, value, want string) {
 	t.Helper()
 	reply, body := w.do(t, step.Input{Cmd: do, Key: []byte(key), Args: command.Args{Value: []byte(value)}})
@@ -103,12 +90,12 @@ func TestJournalFailsAndIsOpenedAgain(t *testing.T) {
 	w := newSyncClient(r)
 	do(t, w, command.Set, "k", "v", "OK")
 	servers[1].stop()
-	await(t, "server 1 to be down", func() bool { list, err := r.Servers(t.Context()); return err == nil && list[1].State == status.Away })
+	require.Eventually(t, "server 1 to be down", func() bool { list, err := r.Servers(t.Context()); return err == nil && list[1].State == status.Away })
 	for _, key := range []string{"a", "b", "c", "d", "e", "f"} {
 		do(t, w, command.Set, key, "acknowledged", "OK")
 	}
 	d.broken.Store(true)
-	await(t, "the failure to be recorded", func() bool { return r.recovery.journalErr() != nil })
+	require.Eventually(t, "the failure to be recorded", func() bool { return r.recovery.journalErr() != nil })
 	wantText(t, r.Healthy(), "the disk is gone", "BUSY", "reopened")
 	do(t, w, command.Get, "k", "", "v")
 	reply, _ := w.do(t, step.Input{Cmd: command.Set, Key: []byte("k"), Args: command.Args{Value: []byte("refused")}})
@@ -124,7 +111,7 @@ func TestJournalFailsAndIsOpenedAgain(t *testing.T) {
 	epoch := r.mu.core.(*coord.Core)
 	d.broken.Store(false)
 	// The new core refuses servers until it serves, and the fake servers dial only once.
-	await(t, "the recovery", func() bool {
+	require.Eventually(t, "the recovery", func() bool {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		return r.recovery.failure == nil && r.mu.core.Serving()
@@ -159,9 +146,7 @@ func wantText(t *testing.T, err error, parts ...string) {
 func gauge(t *testing.T, from prometheus.Gatherer, name string) float64 {
 	t.Helper()
 	families, err := from.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, f := range families {
 		if f.GetName() == name {
 			return f.GetMetric()[0].GetGauge().GetValue()
@@ -228,7 +213,7 @@ func TestShutdownWithBrokenJournal(t *testing.T) {
 	r, _ := startWriting(t, testConfig(d))
 	d.broken.Store(true)
 	r.step([]step.Input{{Kind: step.InRequest}})
-	await(t, "the failure", func() bool { return r.Healthy() != nil })
+	require.Eventually(t, "the failure", func() bool { return r.Healthy() != nil })
 	r.TurnOff()
 	d.broken.Store(false)
 	startWriting(t, testConfig(d)) // the volume's lock was released
@@ -245,7 +230,7 @@ func TestReopenLogsAreRateLimited(t *testing.T) {
 	d.broken.Store(true)
 	r.step([]step.Input{{Kind: step.InRequest}})
 	// Each attempt syncs a file and its directory.
-	await(t, "more attempts than lines", func() bool { return d.failed.Load() > 2*(maxLines+1) })
+	require.Eventually(t, "more attempts than lines", func() bool { return d.failed.Load() > 2*(maxLines+1) })
 	logged := map[string]int{}
 	for _, line := range seen.All() {
 		logged[line.Message]++

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/transport/link"
 )
 
@@ -21,9 +22,7 @@ import (
 func dial(t *testing.T, r *Router) net.Conn {
 	t.Helper()
 	conn := dialUnauthenticated(t, r)
-	if err := link.Authenticate(conn, link.Server, nil, authTimeout); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, link.Authenticate(conn, link.Server, nil, authTimeout))
 	return conn
 }
 
@@ -31,9 +30,7 @@ func dial(t *testing.T, r *Router) net.Conn {
 func dialUnauthenticated(t *testing.T, r *Router) net.Conn {
 	t.Helper()
 	conn, err := net.Dial("tcp", r.ServersAddr())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { conn.Close() })
 	return conn
 }

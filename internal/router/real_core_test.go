@@ -17,6 +17,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/transport/link"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
@@ -161,9 +162,7 @@ func (w *syncClient) do(t testing.TB, in step.Input) (step.Reply, string) {
 func startReal(t *testing.T, cfg Config) *Router {
 	t.Helper()
 	r := New(cfg)
-	if err := r.Start(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, r.Start(context.Background()))
 	t.Cleanup(r.TurnOff)
 	return r
 }
@@ -177,9 +176,7 @@ func awaitServers(t *testing.T, r *Router, want status.State) {
 	defer tick.Stop()
 	for {
 		list, err := r.Servers(ctx)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		n := 0
 		for i := range list {
 			if list[i].State == want {
@@ -220,7 +217,7 @@ func TestRealCoreWritesAndReads(t *testing.T) {
 	}
 
 	servers[1].stop()
-	await(t, "server 1 to be down", func() bool { list, err := r.Servers(t.Context()); return err == nil && list[1].State == status.Away })
+	require.Eventually(t, "server 1 to be down", func() bool { list, err := r.Servers(t.Context()); return err == nil && list[1].State == status.Away })
 	if err := r.Ready(); err != nil {
 		t.Errorf("not ready with one copy of every key: %v", err)
 	}

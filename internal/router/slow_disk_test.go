@@ -14,6 +14,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/server"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // With syncs of 1.2 s on the router's and all servers' disks, sessions are established, clients are served,
@@ -40,7 +41,7 @@ func TestSlowDisks(t *testing.T) {
 		})
 	}
 	starts.Wait()
-	await(t, "sessions of all servers", func() bool {
+	require.Eventually(t, "sessions of all servers", func() bool {
 		list, err := r.Servers(t.Context())
 		for i := range list {
 			if list[i].State == status.Away {
@@ -69,5 +70,5 @@ func TestHungSyncIsLogged(t *testing.T) {
 	hangs.delay.Store(int64(time.Hour))
 	defer close(hangs.healed)
 	r.step([]step.Input{{Kind: step.InRequest}})
-	await(t, "the warning", func() bool { return seen.FilterMessage("the journal's disk is slow").Len() > 0 })
+	require.Eventually(t, "the warning", func() bool { return seen.FilterMessage("the journal's disk is slow").Len() > 0 })
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // startDiscovering runs a server with the router addresses in cfg until the test ends.
@@ -45,13 +46,13 @@ func TestFindsTheRouterThatServes(t *testing.T) {
 	first.refuse()
 	p := second.session()
 	p.send(wire.Frame{Type: wire.Heartbeat})
-	await(t, "a session", s.hasSession)
+	require.Eventually(t, "a session", s.hasSession)
 
 	p.conn.Close()
 	second.refuse()
 	p = first.session()
 	p.send(wire.Frame{Type: wire.Heartbeat})
-	await(t, "a session with the other router", s.hasSession)
+	require.Eventually(t, "a session with the other router", s.hasSession)
 	if err := s.Connected(); err != nil {
 		t.Error(err)
 	}
@@ -68,8 +69,8 @@ func TestFindsTheRouterBehindAName(t *testing.T) {
 		}
 		return []string{"::1", "127.0.0.1"}, nil
 	}})
-	await(t, "the lookup error", func() bool { return s.Ready() != nil && strings.Contains(s.Ready().Error(), "lookup routers") })
+	require.Eventually(t, "the lookup error", func() bool { return s.Ready() != nil && strings.Contains(s.Ready().Error(), "lookup routers") })
 	sharedSecret.Store(true)
 	r.session().send(wire.Frame{Type: wire.Heartbeat})
-	await(t, "a session", s.hasSession)
+	require.Eventually(t, "a session", s.hasSession)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // Group commit: during a sync, requests are still handled, reads of durable data get responses, and all
@@ -114,7 +115,7 @@ func TestTurnOffWithoutRouter(t *testing.T) {
 	r := newRouter(t)
 	r.listen.Close()
 	s := r.start(memstore.New())
-	await(t, "the first attempt", func() bool { return strings.Contains(s.Ready().Error(), "cannot connect") })
+	require.Eventually(t, "the first attempt", func() bool { return strings.Contains(s.Ready().Error(), "cannot connect") })
 	s.TurnOff()
 	s.TurnOff()
 }
@@ -126,9 +127,7 @@ func TestVolumeOnDisk(t *testing.T) {
 	cfg := Config{Server: config.Server{Router: r.listen.Addr().String(), Number: 1, Data: data}}
 	for round := range uint64(2) {
 		s := New(cfg)
-		if err := s.Start(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.Start(t.Context()))
 		p := r.session()
 		if round == 1 {
 			p.send(get(1, ownedKeys[0]))

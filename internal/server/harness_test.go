@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"runtime"
 	"sync"
 	"testing"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/transport/link"
 )
 
@@ -88,11 +88,7 @@ type router struct {
 }
 
 func newRouter(t testing.TB) *router {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
+	l := require.Listen(t)
 	return &router{t: t, listen: l}
 }
 
@@ -137,9 +133,7 @@ func (r *router) acceptAuthenticated() net.Conn {
 	r.t.Helper()
 	for {
 		conn, err := r.listen.Accept()
-		if err != nil {
-			r.t.Fatal(err)
-		}
+		require.NoError(r.t, err)
 		r.t.Cleanup(func() { conn.Close() })
 		if err = link.Authenticate(conn, link.Router, r.secret, testTimeout); err == nil {
 			return conn
@@ -202,9 +196,8 @@ func (p *peer) read() (f wire.Frame, err error) {
 	}
 	frame := p.pending[0]
 	p.pending = p.pending[1:]
-	if err = wire.Decode(frame, &f); err != nil {
-		p.t.Fatal(err)
-	}
+	err = wire.Decode(frame, &f)
+	require.NoError(p.t, err)
 	f.Value = append([]byte(nil), f.Value...)
 	return f, nil
 }
@@ -212,9 +205,7 @@ func (p *peer) read() (f wire.Frame, err error) {
 func (p *peer) next() wire.Frame {
 	p.t.Helper()
 	f, err := p.read()
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	require.NoError(p.t, err)
 	return f
 }
 
@@ -240,16 +231,6 @@ func (p *peer) readUntilClosed() (before []wire.Frame) {
 			p.t.Fatalf("the connection ended with %v", err)
 		}
 		before = append(before, f)
-	}
-}
-
-// await polls until a condition holds.
-func await(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	for end := time.Now().Add(testTimeout); !holds(); runtime.Gosched() {
-		if time.Now().After(end) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
 	}
 }
 

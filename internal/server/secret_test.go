@@ -11,6 +11,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/transport/link"
 )
 
@@ -21,19 +22,15 @@ func TestSecretOfTheRouter(t *testing.T) {
 	s := New(Config{Server: config.Server{Router: r.listen.Addr().String(), SecretFile: file, Number: 1}, MinRetryDelay: time.Millisecond, MaxRetryDelay: 2 * time.Millisecond})
 	s.startWithStore(context.Background(), memstore.New())
 	t.Cleanup(s.TurnOff)
-	await(t, "the missing secret error", func() bool { return s.Ready() != nil && strings.Contains(s.Ready().Error(), file+" does not exist") })
+	require.Eventually(t, "the missing secret error", func() bool { return s.Ready() != nil && strings.Contains(s.Ready().Error(), file+" does not exist") })
 	if err := s.Healthy(); err != nil {
 		t.Errorf("a server that waits for the router's secret is unhealthy: %v", err)
 	}
 
 	const secret = "known to the router and its servers"
-	if err := os.WriteFile(file, []byte(secret), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte(secret), 0o600))
 	conn, err := r.listen.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer conn.Close()
 	if err := link.Authenticate(conn, link.Router, []byte("a guess"), testTimeout); err != link.ErrSecret {
 		t.Errorf("a router with the wrong secret got %v", err)
@@ -41,12 +38,12 @@ func TestSecretOfTheRouter(t *testing.T) {
 	if n, _ := conn.Read(make([]byte, 1)); n > 0 {
 		t.Error("the server sent data to a router with the wrong secret")
 	}
-	await(t, "a refusal", func() bool { return s.Refused() != nil })
+	require.Eventually(t, "a refusal", func() bool { return s.Refused() != nil })
 	if text := s.Healthy().Error(); !strings.Contains(text, "give both the same --secret-file") {
 		t.Errorf("the reason is %q", text)
 	}
 
 	r.secret = []byte(secret)
 	r.session().send(wire.Frame{Type: wire.Heartbeat, RequestID: 1})
-	await(t, "the session", func() bool { return s.Connected() == nil })
+	require.Eventually(t, "the session", func() bool { return s.Connected() == nil })
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestSessionServes(t *testing.T) {
@@ -45,14 +46,14 @@ func TestRedialsAfterTheRouterIsGone(t *testing.T) {
 	first.send(set(1, ownedKeys[0], "value"))
 	first.expectResponse(wire.ApplyReply, 1)
 	first.conn.Close()
-	await(t, "the end of the session", func() bool { return !s.hasSession() && s.Ready() != nil })
+	require.Eventually(t, "the end of the session", func() bool { return !s.hasSession() && s.Ready() != nil })
 	second := r.session()
 	if second.hello.Cluster != (kv.ID{1}) || second.hello.Epoch != 4 || second.hello.Highest.Seq != 1 {
 		t.Errorf("hello %+v", second.hello)
 	}
 	second.send(get(1, ownedKeys[0]))
 	second.expectResponse(wire.ReadReply, 1)
-	await(t, "the new session", func() bool { return s.Connected() == nil })
+	require.Eventually(t, "the new session", func() bool { return s.Connected() == nil })
 }
 
 // Responses that wait for a sync never leak into the next session.
@@ -110,7 +111,7 @@ func TestUnhealthyWhileRouterRefuses(t *testing.T) {
 	}
 	p := r.session()
 	p.send(wire.Frame{Type: wire.Heartbeat})
-	await(t, "health", func() bool { return s.Healthy() == nil && s.Connected() == nil })
+	require.Eventually(t, "health", func() bool { return s.Healthy() == nil && s.Connected() == nil })
 }
 
 func TestRouterThatDoesNotServeYetIsNoFault(t *testing.T) {
@@ -149,11 +150,9 @@ func TestVolumeOfAnotherNumberNeverDials(t *testing.T) {
 	store := memstore.New()
 	id := store.Identity()
 	id.Cluster, id.Number, id.Geometry = kv.ID{1}, 2, geometry
-	if err := store.SetIdentity(id); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, store.SetIdentity(id))
 	s := r.start(store)
-	await(t, "the refusal", func() bool { return s.Refused() != nil })
+	require.Eventually(t, "the refusal", func() bool { return s.Refused() != nil })
 	if err := s.Healthy(); err == nil || !strings.Contains(err.Error(), "server 2") {
 		t.Errorf("healthy: %v", err)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/ops/config"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // A volume opens on a full disk, and the server refuses writes until there is free space. The log messages
@@ -30,19 +31,15 @@ func TestStartsOnAFullDisk(t *testing.T) {
 	r := newRouter(t)
 	cfg := Config{Server: config.Server{Router: r.listen.Addr().String(), Number: 1, Data: "volume"}, FS: disk}
 	first := New(cfg)
-	if err := first.Start(context.Background()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, first.Start(context.Background()))
 	first.TurnOff()
 
 	full.Store(true)
 	logs, seen := observer.New(zap.InfoLevel)
 	cfg.Log = zap.New(logs)
 	second := New(cfg)
-	if err := second.Start(context.Background()); err != nil {
-		t.Fatal(err)
-	}
-	await(t, "low capacity", func() bool {
+	require.NoError(t, second.Start(context.Background()))
+	require.Eventually(t, "low capacity", func() bool {
 		second.storeMu.Lock()
 		defer second.storeMu.Unlock()
 		return second.store.Capacity().Accepts == wire.CapacityFull

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestBackupsOfOneDayAreKept(t *testing.T) {
@@ -14,9 +16,9 @@ func TestBackupsOfOneDayAreKept(t *testing.T) {
 	b := backupCmd{File: filepath.Join(dir, "ds-%T.rdb"), Keep: 2}
 	for hour := range 3 {
 		path, err := b.path(time.Date(2027, 1, 31, hour, 17, 0, 0, time.UTC))
-		must(t, err)
-		must(t, os.WriteFile(path, nil, 0o600))
-		must(t, b.removeOlder(path, false))
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(path, nil, 0o600))
+		require.NoError(t, b.removeOlder(path, false))
 	}
 	const want = "\n  its directory has ds-2027-01-31T011700.rdb, ds-2027-01-31T021700.rdb"
 	if got := suggestBackups(filepath.Join(dir, "missing")); got != want {
@@ -32,8 +34,8 @@ func TestIncompleteBackupsDisplaceNoCompleteOne(t *testing.T) {
 		{"5", "2 4i 5 5i"}, {"6", "4i 5 5i 6"}, {"7i", "5 5i 6 7i"}, {"8", "6 7i 8"},
 	} {
 		path := filepath.Join(dir, "2027-01-0"+strings.Replace(step.written, "i", ".incomplete", 1))
-		must(t, os.WriteFile(path, nil, 0o600))
-		must(t, b.removeOlder(path, len(step.written) > 1))
+		require.NoError(t, os.WriteFile(path, nil, 0o600))
+		require.NoError(t, b.removeOlder(path, len(step.written) > 1))
 		names, _ := fs.Glob(os.DirFS(dir), "*")
 		if got := strings.NewReplacer("2027-01-0", "", ".incomplete", "i").Replace(strings.Join(names, " ")); got != step.want {
 			t.Fatalf("after %s: got %s, want %s", step.written, got, step.want)

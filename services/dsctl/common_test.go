@@ -19,20 +19,12 @@ import (
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/test/fakerouter"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // silentAddr returns an address at which the kernel accepts connections and nothing answers.
 func silentAddr(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	t.Cleanup(func() { l.Close() })
+	l := require.Listen(t)
 	return l.Addr().String()
 }
 
@@ -53,9 +45,9 @@ func TestInterruptAndTimeout(t *testing.T) {
 	frozen, silent := scriptedRouter(t), silentAddr(t)
 	frozen.SetReply("DS SERVERS", func() any { <-t.Context().Done(); return fakerouter.Hangup })
 	pipe := filepath.Join(t.TempDir(), "pipe")
-	must(t, syscall.Mkfifo(pipe, 0o600))
+	require.NoError(t, syscall.Mkfifo(pipe, 0o600))
 	writer, err := os.OpenFile(pipe, os.O_RDWR, 0)
-	must(t, err)
+	require.NoError(t, err)
 	defer writer.Close()
 	for _, c := range []struct{ addr, command string }{
 		{frozen.Addr(), "servers"}, {silent, "servers"}, {silent, "converged --wait"}, {silent, "backup -"},
@@ -92,7 +84,7 @@ func TestBlockedCommandIsLeftBehind(t *testing.T) {
 func TestWaitOutlastsTheDefaultTimeout(t *testing.T) {
 	s := &session{ctx: t.Context(), cli: &cli{Addr: scriptedRouter(t).Addr(), Timeout: time.Minute}}
 	for _, s.timeoutSet = range []bool{false, true} {
-		must(t, s.withClient(0, true, func(ctx context.Context, _ *client.Client) error {
+		require.NoError(t, s.withClient(0, true, func(ctx context.Context, _ *client.Client) error {
 			if _, limited := ctx.Deadline(); limited != s.timeoutSet {
 				t.Errorf("--timeout given: %v, but the wait is limited: %v", s.timeoutSet, limited)
 			}
@@ -116,9 +108,8 @@ func TestWaitOutlastsTheDefaultTimeout(t *testing.T) {
 // tlsPort starts a listener that completes handshakes and then hangs up.
 func tlsPort(t *testing.T, dir string, clients tls.ClientAuthType) string {
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"))
-	must(t, err)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	require.NoError(t, err)
+	l := require.Listen(t)
 	var tasks sync.WaitGroup
 	t.Cleanup(func() { l.Close(); tasks.Wait() })
 	tasks.Go(func() {
@@ -184,9 +175,9 @@ func TestKeepSparesTheNewBackup(t *testing.T) {
 	}
 	written := filepath.Join(dir, "2026-01-01")
 	for _, path := range []string{written, filepath.Join(dir, "2099-01-01")} {
-		must(t, os.WriteFile(path, nil, 0o600))
+		require.NoError(t, os.WriteFile(path, nil, 0o600))
 	}
-	must(t, (&backupCmd{File: filepath.Join(dir, "%F"), Keep: 1}).removeOlder(written, false))
+	require.NoError(t, (&backupCmd{File: filepath.Join(dir, "%F"), Keep: 1}).removeOlder(written, false))
 	if _, err := os.Stat(written); err != nil {
 		t.Error(err)
 	}

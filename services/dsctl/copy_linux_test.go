@@ -17,6 +17,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/sys/certs"
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
@@ -34,18 +35,14 @@ func TestCopyHidesItsPasswordAndAborts(t *testing.T) {
 	socket := difftest.StartRedis(t, "--requirepass", "hunter")
 	dev(t, t.TempDir(), func(addr string) {
 		link, err := faultproxy.New()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		defer link.Close()
 		link.Upstream(addr)
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestCopyProcess$", "--",
 			"--addr", link.Addr(), "--timeout", "1h", "copy", "--from", "unix://:hunter@"+socket)
 		notes := &watchWriter{text: "Switch your clients", passed: make(chan struct{})}
 		cmd.Env, cmd.Stderr = append(os.Environ(), "DS_TEST_COPY=1"), struct{ io.Writer }{notes}
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, cmd.Start())
 		ended := make(chan error, 1)
 		go func() { ended <- cmd.Wait() }()
 		select {
@@ -78,13 +75,13 @@ func TestCutoverOutlivesItsLog(t *testing.T) {
 		var out bytes.Buffer
 		cmd.Env, cmd.Stdout = append(os.Environ(), "DS_TEST_COPY=1"), &out
 		log, err := cmd.StderrPipe()
-		must(t, err)
-		must(t, cmd.Start())
+		require.NoError(t, err)
+		require.NoError(t, cmd.Start())
 		for lines := bufio.NewScanner(log); lines.Scan() && !strings.Contains(lines.Text(), "Switch your clients"); {
 		}
-		must(t, log.Close())
-		must(t, old.Set(t.Context(), "last", "write", 0).Err())
-		must(t, cmd.Process.Signal(syscall.SIGINT))
+		require.NoError(t, log.Close())
+		require.NoError(t, old.Set(t.Context(), "last", "write", 0).Err())
+		require.NoError(t, cmd.Process.Signal(syscall.SIGINT))
 		if err := cmd.Wait(); err != nil || !strings.Contains(out.String(), "all keys copied: 1 key") {
 			t.Errorf("%v: %s", err, &out)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/datatools/migrate"
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -42,9 +43,7 @@ func TestCopyCommand(t *testing.T) {
 		t.Fatal("the source cannot be written")
 	}
 	passwordFile := filepath.Join(t.TempDir(), "password")
-	if err := os.WriteFile(passwordFile, []byte("hunter/2\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(passwordFile, []byte("hunter/2\n"), 0o600))
 	from := "copy --from unix://" + socket + " --from-password-file " + passwordFile
 	dev(t, t.TempDir(), func(addr string) {
 		for _, c := range []struct {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // Two of three servers lose their disks. The large collections whose records survive are listed as damaged,
@@ -29,11 +30,11 @@ func TestDamagedCollections(t *testing.T) {
 		elements = append(elements, fmt.Sprintf("%0100d", i))
 		members = append(members, redis.Z{Score: float64(i), Member: elements[i]})
 	}
-	must(t, db.RPush(ctx, list, elements).Err())
-	must(t, db.LPopCount(ctx, list, 50).Err()) // only in the record's log
-	must(t, db.Expire(ctx, list, time.Hour).Err())
-	must(t, db.ZAdd(ctx, scored, members...).Err())
-	must(t, db.SAdd(ctx, small, "member").Err())
+	require.NoError(t, db.RPush(ctx, list, elements).Err())
+	require.NoError(t, db.LPopCount(ctx, list, 50).Err()) // only in the record's log
+	require.NoError(t, db.Expire(ctx, list, time.Hour).Err())
+	require.NoError(t, db.ZAdd(ctx, scored, members...).Err())
+	require.NoError(t, db.SAdd(ctx, small, "member").Err())
 	damaged := func(want int, args ...string) (found []damagedKey) {
 		t.Helper()
 		out, notes, status := dsctl(c.Addr(), append([]string{"--json", "damaged"}, args...)...)
@@ -89,7 +90,7 @@ func TestDamagedCollections(t *testing.T) {
 func checkIncompleteBackups(t *testing.T, db *redis.Client, intact string, damaged ...string) {
 	dir := t.TempDir()
 	older := filepath.Join(dir, "2001-01-01.rdb")
-	must(t, os.WriteFile(older, []byte("complete"), 0o600))
+	require.NoError(t, os.WriteFile(older, []byte("complete"), 0o600))
 	for _, args := range [][]string{{"--force", older}, {"--keep", "1", filepath.Join(dir, "%F.rdb")}, {filepath.Join(dir, "new.rdb")}, {"-"}} {
 		_, notes, status := dsctl(db.Options().Addr, append([]string{"backup", "--fast"}, args...)...)
 		for _, key := range damaged {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"flag"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/distributedstorage/ds/client"
 	"github.com/distributedstorage/ds/internal/sys/build"
 	"github.com/distributedstorage/ds/internal/test/fakerouter"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write testdata anew")
@@ -49,14 +49,10 @@ func golden(t *testing.T, name, got string) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
 	if *rewrite {
-		if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(path, []byte(got), 0o644))
 	}
 	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if got != string(want) {
 		t.Errorf("%s:\n%s\nwant:\n%s", name, got, want)
 	}
@@ -226,10 +222,7 @@ func TestKeysWarnsWhenIncomplete(t *testing.T) {
 }
 
 func TestErrorsNameTheRemedy(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := require.Listen(t)
 	closedAddr := l.Addr().String()
 	_ = l.Close()
 	protected := fakerouter.StartProtected(t, "127.0.0.1:0", "secret")
@@ -270,9 +263,7 @@ func TestPasswordAndEnvironment(t *testing.T) {
 	if _, notes, status := dsctl(r.Addr(), "converged"); status != exitFailed || !strings.Contains(notes, "password can't be read") {
 		t.Errorf("without the file: status %d: %s", status, notes)
 	}
-	if err := os.WriteFile(file, []byte("secret\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte("secret\n"), 0o600))
 	if _, notes, status := dsctl(r.Addr(), "converged"); status != exitOK {
 		t.Errorf("with the file: status %d: %s", status, notes)
 	}
@@ -330,9 +321,7 @@ func dev(t *testing.T, dir string, f func(addr string)) {
 		t.Fatalf("status %d: %s", s, notes)
 	}
 	var at addresses
-	if err := json.Unmarshal(out.Bytes(), &at); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal(out.Bytes(), &at))
 	if _, err := fetchStatus(ctx, at.Ops); err != nil {
 		t.Errorf("the ops port at %q: %v", at.Ops, err)
 	}
@@ -349,9 +338,7 @@ func TestDev(t *testing.T) {
 	dev(t, dir, func(addr string) {
 		c := client.New(addr)
 		defer c.TurnOff()
-		if err := errors.Join(c.Start(ctx), c.Set(ctx, "k", []byte("v"))); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(c.Start(ctx), c.Set(ctx, "k", []byte("v"))))
 		if out, notes, status := dsctl(addr, "converged", "--wait", "--timeout", "30s"); status != exitOK {
 			t.Errorf("converged: status %d: %s%s", status, out, notes)
 		}

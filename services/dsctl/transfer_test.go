@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -17,14 +18,10 @@ func TestBackupAndRestore(t *testing.T) {
 	dir := t.TempDir()
 	in := func(name string) string { return filepath.Join(dir, name) }
 	lines := `{"db":0,"key":"a","value":"1"}` + "\n" + `{"db":2,"key":"b","value":"<2>"}` + "\n"
-	if err := os.WriteFile(in("lines"), []byte(lines), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(in("lines"), []byte(lines), 0o600))
 	today := time.Now().Format(time.DateOnly)
 	for _, old := range []string{"2026-01-01.rdb", "2026-01-02.rdb", "2026-01-02.txt", "2026-01.rdb", "x2026-01-01.rdb"} {
-		if err := os.WriteFile(in(old), nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(in(old), nil, 0o600))
 	}
 	dev(t, in("store"), func(addr string) {
 		for _, c := range []struct {

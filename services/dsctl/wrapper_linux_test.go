@@ -1,13 +1,14 @@
 package main
 
 import (
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // detachingDocker runs dsctl in a process group of its own, so that it outlives "docker exec", as in a
@@ -28,15 +29,14 @@ wait $!
 // A restore connects once it has all of its input. Its store never responds, so only Ctrl-C ends it early.
 func TestCtrlCStopsARestoreThroughTheWrapper(t *testing.T) {
 	dir := installWrapper(t, detachingDocker)
-	store, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	store := require.Listen(t)
 	defer store.Close()
 	var out strings.Builder
 	cmd := exec.Command(filepath.Join(dir, "dsctl"), "--addr", store.Addr().String(), "restore", "-")
 	cmd.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH"), "TMPDIR=" + dir, "TEST_BINARY=" + os.Args[0]}
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(`{"key":"k","value":"v"}`), &out, &out
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	must(t, cmd.Start())
+	require.NoError(t, cmd.Start())
 	go func() {
 		if conn, err := store.Accept(); err == nil {
 			t.Cleanup(func() { conn.Close() })

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // fakeDocker lists routers 2 and 1 as running. Its exec prints what it was given, and for a command that
@@ -29,10 +30,10 @@ func installWrapper(t *testing.T, docker string) string {
 	difftest.Need(t, "bash", "bash")
 	dir := t.TempDir()
 	script, err := filepath.Abs("../../deploy/dsctl")
-	must(t, err)
-	must(t, os.Symlink(script, filepath.Join(dir, "dsctl")))
-	must(t, os.WriteFile(filepath.Join(dir, "compose"), []byte("#!/bin/sh\necho s0 r0 r1 r2\n"), 0o700))
-	must(t, os.WriteFile(filepath.Join(dir, "docker"), []byte(docker), 0o700))
+	require.NoError(t, err)
+	require.NoError(t, os.Symlink(script, filepath.Join(dir, "dsctl")))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "compose"), []byte("#!/bin/sh\necho s0 r0 r1 r2\n"), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "docker"), []byte(docker), 0o700))
 	return dir
 }
 

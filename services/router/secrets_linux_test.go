@@ -16,6 +16,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -36,17 +37,13 @@ const word = "hunter"
 func TestSecrets(t *testing.T) {
 	dir := t.TempDir()
 	data, users := filepath.Join(dir, "data"), filepath.Join(dir, "users")
-	if err := os.WriteFile(users, []byte("user old on >"+word+"0 +@all\n"), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(users, []byte("user old on >"+word+"0 +@all\n"), 0o644))
 	addr := testbed.FreePort().String()
 	var log bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "--requirepass", word+"1", "--users-file", users, "--data", data,
 		"--clients", addr, "--servers", "127.0.0.1:0", "--ops", "127.0.0.1:0", "--log-level", "debug")
 	cmd.Env, cmd.Stderr = append(os.Environ(), "DS_TEST_PROGRAM=1"), &log
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, cmd.Start())
 	places := collectOutputs(t, addr)
 	list, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", cmd.Process.Pid))
 	if err != nil || !strings.Contains(string(list), "--requirepass") {
@@ -77,13 +74,9 @@ func collectOutputs(t *testing.T, addr string) map[string]string {
 		err := client.Ping(ctx).Err()
 		return err == nil, fmt.Sprint(err)
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	monitor, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer monitor.Close()
 	_ = monitor.SetDeadline(time.Now().Add(time.Minute))
 	fmt.Fprintf(monitor, "AUTH %s1\r\nMONITOR\r\n", word)

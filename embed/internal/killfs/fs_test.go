@@ -7,6 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/distributedstorage/ds/embed/internal/killfs"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // A store that is killed, closed and reopened contains the writes from before Kill and none from after.
@@ -14,13 +15,13 @@ func TestKilledStore(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "store")
 	fs := killfs.New()
 	db := open(t, dir, fs)
-	check(t, db.Set([]byte("synced"), nil, pebble.Sync))
-	check(t, db.Set([]byte("before"), nil, pebble.NoSync))
-	check(t, db.LogData(nil, pebble.Sync))
+	require.NoError(t, db.Set([]byte("synced"), nil, pebble.Sync))
+	require.NoError(t, db.Set([]byte("before"), nil, pebble.NoSync))
+	require.NoError(t, db.LogData(nil, pebble.Sync))
 	fs.Kill()
-	check(t, db.Set([]byte("after"), nil, pebble.Sync))
-	check(t, db.Flush())
-	check(t, db.Close())
+	require.NoError(t, db.Set([]byte("after"), nil, pebble.Sync))
+	require.NoError(t, db.Flush())
+	require.NoError(t, db.Close())
 
 	db = open(t, dir, killfs.New())
 	for key, want := range map[string]error{"synced": nil, "before": nil, "after": pebble.ErrNotFound} {
@@ -29,22 +30,15 @@ func TestKilledStore(t *testing.T) {
 			t.Errorf("%s: %v, want %v", key, err, want)
 		}
 		if err == nil {
-			check(t, closer.Close())
+			require.NoError(t, closer.Close())
 		}
 	}
-	check(t, db.Close())
+	require.NoError(t, db.Close())
 }
 
 func open(t *testing.T, dir string, fs *killfs.FS) *pebble.DB {
 	t.Helper()
 	db, err := pebble.Open(dir, &pebble.Options{FS: fs})
-	check(t, err)
+	require.NoError(t, err)
 	return db
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -6,6 +6,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // randomWord returns a name or pattern, often with characters that are special in an ACL file.
@@ -126,9 +128,7 @@ func TestSavingIsLinear(t *testing.T) {
 // Client libraries send PING, SELECT and MULTI by themselves, so the manual's example must allow them.
 func TestExampleUserOfTheManual(t *testing.T) {
 	manual, err := os.ReadFile("../../../docs/security.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	_, example, _ := strings.Cut(string(manual), "acl setuser app on '>a long password'")
 	example, _, _ = strings.Cut(example, "```")
 	us := New("")

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/test/allocs"
 )
 
 // entry is the model of a slot, kept in a plain map.
@@ -181,9 +182,7 @@ func TestWalkAcrossMoves(t *testing.T) {
 func TestBytesPerEntry(t *testing.T) {
 	const most = 56.0
 	var table Table
-	var before, after runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&before)
+	before := allocs.Live()
 	key, worst := make([]byte, 16), 0.0
 	for i := range 1_200_000 {
 		copy(key, fmt.Appendf(key[:0], "k%015d", i))
@@ -192,9 +191,7 @@ func TestBytesPerEntry(t *testing.T) {
 			worst = max(worst, float64(table.Bytes())/float64(table.Len()))
 		}
 	}
-	runtime.GC()
-	runtime.ReadMemStats(&after)
-	heap := float64(after.HeapAlloc-before.HeapAlloc) / float64(table.Len())
+	heap := float64(allocs.Live()-before) / float64(table.Len())
 	t.Logf("%d entries: %.1f bytes each at worst, %.1f of the heap", table.Len(), worst, heap)
 	if worst > most || heap > most {
 		t.Errorf("an entry takes %.1f bytes, %.1f of the heap; at most %.0f", worst, heap, most)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // formatCollection formats the members as name, name=value or name:score, each with @expiry if it has one.
@@ -60,9 +61,7 @@ func TestCollectionRoundTrip(t *testing.T) {
 		w := begin(&file)
 		for kind := kv.TypeList; kind <= kv.TypeSortedSet; kind++ {
 			for _, times := range []int{1, bufferBytes / 30} {
-				if err := w.Write(repeated(kind, times, members...)); err != nil {
-					t.Fatal(err)
-				}
+				require.NoError(t, w.Write(repeated(kind, times, members...)))
 				want = append(want, formatRecord(repeated(kind, times, members...)))
 			}
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/rdb"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // formatRecord formats a record on one line.
@@ -56,18 +57,12 @@ func write(t *testing.T, name string, begin func(io.Writer) Writer, pairs ...pai
 	t.Helper()
 	var file bytes.Buffer
 	pack, err := Compress(name, &file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	w := begin(pack)
 	for i := range pairs {
-		if err := w.Write(pairs[i].record()); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, w.Write(pairs[i].record()))
 	}
-	if err := errors.Join(w.Close(), pack.Close()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(w.Close(), pack.Close()))
 	return file.Bytes()
 }
 

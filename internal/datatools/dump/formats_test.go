@@ -10,6 +10,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // TestDialects checks that the string key behind each vendor's additions is found, and that they are counted.
@@ -103,9 +105,7 @@ func TestMemoryOfALargeValue(t *testing.T) {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		from, err := Open(bytes.NewReader(c.file))
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		r, err := from.Next()
 		if err == nil {
 			err = c.to.Write(r)

@@ -4,13 +4,14 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/rdb"
+	"github.com/distributedstorage/ds/internal/test/allocs"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // streamOf returns a stream with a row for each line.
@@ -26,12 +27,8 @@ func encode(t *testing.T, begin func(io.Writer) Writer, r *Record) []byte {
 	t.Helper()
 	var file bytes.Buffer
 	w := begin(&file)
-	if err := w.Write(r); err != nil {
-		t.Fatal(err)
-	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, w.Write(r))
+	require.NoError(t, w.Close())
 	return file.Bytes()
 }
 
@@ -109,26 +106,21 @@ func TestMemoryOfALargeStream(t *testing.T) {
 		[]string{"consumer g c0 1 1 0"}, lines[2], []string{"consumer g c1 1 1 0"}, lines[3])...)
 	from, _ := Open(bytes.NewReader(encode(t, newRDB, stream)))
 	r, err := from.Next()
-	if err != nil {
-		t.Fatal(err)
-	}
-	var before, during runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&before)
-	pending := int64(0)
+	require.NoError(t, err)
+	before := allocs.Live()
+	var pending, held int64
 	err = joinOwners(r.Members)(func(m *Member) error {
 		if row := m.Row; row.Kind() == rdb.RowPending {
 			if n := int64(row.ID(2).Millis); row.Number(4) != n || string(row[3]) != fmt.Sprint("c", n/100%2) {
 				return fmt.Errorf("%s", row)
 			}
 			if pending++; pending == entries {
-				runtime.GC()
-				runtime.ReadMemStats(&during)
+				held = allocs.Live() - before
 			}
 		}
 		return nil
 	})
-	if held := int64(during.HeapAlloc) - int64(before.HeapAlloc); err != nil || pending != entries || held > spillBytes*3/2 {
+	if err != nil || pending != entries || held > spillBytes*3/2 {
 		t.Errorf("%d pending entries, %d bytes held: %v", pending, held, err)
 	}
 }

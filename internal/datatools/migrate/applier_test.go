@@ -9,6 +9,7 @@ import (
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // applierRig runs an applier without a source, for the commands that the Redis of the tests does not send.
@@ -23,22 +24,13 @@ func startApplier(t *testing.T) applierRig {
 	m.setRetries(retryBriefly)
 	store := &target{m: m, ctx: t.Context()}
 	t.Cleanup(store.close)
-	if err := store.retry(func(bool) error { return m.store.read(store.conn) }); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, store.retry(func(bool) error { return m.store.read(store.conn) }))
 	return applierRig{newApplier(newMirror(newLedger(), &m.store), store, func(k keyRef, reason string) { t.Error(k, reason) }), t}
-}
-
-func (r applierRig) check(err error) {
-	r.t.Helper()
-	if err != nil {
-		r.t.Fatal(err)
-	}
 }
 
 func (r applierRig) queue(commands string) {
 	for command := range strings.SplitSeq(commands, ";") {
-		r.check(r.add(translator{receivedAt: r.store.now()}.translate(strings.Fields(command)), false))
+		require.NoError(r.t, r.add(translator{receivedAt: r.store.now()}.translate(strings.Fields(command)), false))
 	}
 }
 
@@ -46,7 +38,7 @@ func (r applierRig) queue(commands string) {
 func (r applierRig) expect(command, want string) {
 	r.t.Helper()
 	replies, err := r.target.doInDB(0, func(p *respclient.Pipeline) { p.Add(strings.Fields(command)...) })
-	r.check(err)
+	require.NoError(r.t, err)
 	var got []string
 	for _, item := range append(replies[0].Items, replies[0]) {
 		if item.Kind == ':' {
@@ -66,11 +58,11 @@ func TestFieldsAreHeldAndReleased(t *testing.T) {
 	past, soon := r.store.now()-5000, (r.store.now()/1000+300)*1000-500
 	r.queue(fmt.Sprintf("HSET h a 1 b 2 c 3 d 4; HPEXPIREAT h %[1]d FIELDS 3 a b c; HINCRBY h a 10; HPERSIST h FIELDS 1 a;"+
 		"HPEXPIREAT h 4000000000000 GT FIELDS 2 b d; HSETEX h PXAT %[2]d FIELDS 1 e 5; HSETEX h KEEPTTL FIELDS 1 e 5.5; RENAME h g", past, soon))
-	r.check(r.flush())
+	require.NoError(r.t, r.flush())
 	r.expect("HMGET g a b c d e", "11 2 3 4 5.5")
 	ops, _ := r.deadlines.sweep(r.store.now(), r.store.now())
-	r.check(r.add(ops, false))
-	r.check(r.close())
+	require.NoError(r.t, r.add(ops, false))
+	require.NoError(r.t, r.close())
 	r.expect("HEXPIRETIME g FIELDS 4 a c d e", fmt.Sprint("-1 -2 -1 ", soon/1000+1))
 	r.expect("DBSIZE", "1")
 }
@@ -84,12 +76,12 @@ func TestLateTransactionIsNotRepeated(t *testing.T) {
 		conns := [2]*respclient.Conn{r.target.conn}
 		var err error
 		conns[1], err = r.target.m.dial(t.Context(), r.target.m.cfg.Store, storeSide)
-		r.check(err)
+		require.NoError(r.t, err)
 		var drafts [2]*draft
 		for c := range conns {
 			r.target.conn = conns[c]
 			_, _, err := r.readStamps(nil, true) // the position key alone must be enough
-			r.check(err)
+			require.NoError(r.t, err)
 			drafts[c] = r.plan(r.pending)
 		}
 		for turn, c := range order {
@@ -111,7 +103,7 @@ func TestRefusalInALostReplyIsNotForgotten(t *testing.T) {
 	r.queue("INCR n; APPEND log x")
 	r.unanswered["7"] = r.plan(r.pending)
 	r.expect("MSET n 1 "+r.positionKey()+" 7", "OK")
-	r.check(r.flush())
+	require.NoError(r.t, r.flush())
 	r.expect("GET n", "1")
 	if _, noted := r.unconfirmed[keyRef{0, "log"}]; !noted || len(r.contested) > 0 {
 		t.Error(r.unconfirmed, r.contested)
@@ -123,12 +115,12 @@ func TestClientsWritesToCollectionsAreNoticed(t *testing.T) {
 	r := startApplier(t)
 	for range 50 {
 		r.queue("RPUSH queue" + strings.Repeat(" job-of-twenty-bytes", 200) + "; LPOP queue; HINCRBY hash f 1")
-		r.check(r.flush())
+		require.NoError(r.t, r.flush())
 	}
 	r.expect("LSET queue 0 mine", "OK")
 	r.expect("HINCRBY hash f 1", "51")
 	r.queue("LPOP queue; HINCRBY hash f 1")
-	r.check(r.flush())
+	require.NoError(r.t, r.flush())
 	r.expect("LLEN queue", "9950")
 	r.expect("HGET hash f", "51")
 	if len(r.contested) != 2 {
@@ -141,7 +133,7 @@ func TestUnconfirmedKeyIsTracedThroughARename(t *testing.T) {
 	r := startApplier(t)
 	r.unconfirmed[keyRef{0, "log"}] = struct{}{}
 	r.queue("APPEND log x; RENAME log old; COPY old copy; INCR n")
-	r.check(r.flush())
+	require.NoError(r.t, r.flush())
 	for key, want := range map[string]bool{"old": true, "copy": true, "n": false} {
 		if _, got := r.unconfirmed[keyRef{0, key}]; got != want {
 			t.Errorf("%s: unconfirmed is %t", key, got)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/internal/datatools/migrate"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
@@ -70,9 +71,7 @@ func TestCheckNamesTheCauseOfAFailure(t *testing.T) {
 
 func from(t *testing.T, url string) func(*migrate.Config) {
 	e, err := migrate.ParseURL(url)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return func(c *migrate.Config) { c.Source = e }
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
@@ -33,7 +34,7 @@ func startCluster(t *testing.T) *redisCluster {
 		c.addNode().do(0, "CLUSTER ADDSLOTSRANGE %d %d", 16384*i/3, 16384*(i+1)/3-1)
 	}
 	for _, n := range c.nodes {
-		await(t, "the cluster to form", func() bool { return strings.Contains(n.do(0, "CLUSTER INFO"), "cluster_state:ok") })
+		require.Eventually(t, "the cluster to form", func() bool { return strings.Contains(n.do(0, "CLUSTER INFO"), "cluster_state:ok") })
 	}
 	return c
 }
@@ -148,19 +149,19 @@ func testClusterChanges(t *testing.T, by method) {
 	c, store := startCluster(t), startStore(t, embed.RouterConfig{})
 	old, next, replica := c.nodes[0], c.nodes[1], c.addNode()
 	oldID, nextID := old.do(0, "CLUSTER MYID"), next.do(0, "CLUSTER MYID")
-	await(t, "the replica to know its primary", func() bool { return replica.db(0).ClusterReplicate(t.Context(), oldID).Err() == nil })
+	require.Eventually(t, "the replica to know its primary", func() bool { return replica.db(0).ClusterReplicate(t.Context(), oldID).Err() == nil })
 	old.fill(0, "{b}", 10) // slot 3300
 	old.fill(0, "{f}", 10) // slot 3168
-	await(t, "the replica to sync", func() bool { return replica.do(0, "DBSIZE") == "20" })
+	require.Eventually(t, "the replica to sync", func() bool { return replica.do(0, "DBSIZE") == "20" })
 	for _, n := range c.nodes {
-		await(t, "all to know the replica", func() bool { return strings.Contains(n.do(0, "CLUSTER NODES"), "slave") })
+		require.Eventually(t, "all to know the replica", func() bool { return strings.Contains(n.do(0, "CLUSTER NODES"), "slave") })
 	}
 	m := newMigration(t, c.links[0].Addr(), store.addr, by).start().awaitSync()
 
 	next.do(0, "CLUSTER SETSLOT 3300 IMPORTING %s", oldID)
 	old.do(0, "CLUSTER SETSLOT 3300 MIGRATING %s", nextID)
 	old.do(0, "MIGRATE 127.0.0.1 %s {b}0 0 60000", next.port)
-	await(t, "the copy to notice", func() bool { return m.Status().Phase == "reconnecting" })
+	require.Eventually(t, "the copy to notice", func() bool { return m.Status().Phase == "reconnecting" })
 	if store.do(0, "GET {b}0") != "v" {
 		t.Error("a key that has moved was deleted")
 	}
@@ -173,12 +174,12 @@ func testClusterChanges(t *testing.T, by method) {
 	next.do(0, "SET {b}1 moved")
 	m.awaitSync()
 
-	await(t, "the replica to see the move", func() bool {
+	require.Eventually(t, "the replica to see the move", func() bool {
 		return replica.do(0, "DBSIZE") == "10" && strings.Contains(replica.do(0, "CLUSTER NODES"), "0-3299")
 	})
 	old.kill()
 	replica.do(0, "CLUSTER FAILOVER TAKEOVER")
-	await(t, "the failover", func() bool { return replica.db(0).Del(t.Context(), "{f}1").Err() == nil })
+	require.Eventually(t, "the failover", func() bool { return replica.db(0).Del(t.Context(), "{f}1").Err() == nil })
 	if r := m.cutOver(); r.Keys != 19 || store.do(0, "MGET {b}0 {b}1 {f}0 {f}1") != "[v moved v <nil>]" {
 		t.Errorf("%+v", r)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/internal/datatools/migrate"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
@@ -119,7 +120,7 @@ func TestBusyLists(t *testing.T) {
 	})
 	m := newMigration(t, source.addr, store.addr).start()
 	m.awaitNote(`the list "huge"`)
-	await(t, "the queue", func() bool { return store.do(0, "EXISTS queue") == "1" })
+	require.Eventually(t, "the queue", func() bool { return store.do(0, "EXISTS queue") == "1" })
 	distinct := map[string]bool{}
 	for _, job := range store.db(0).LRange(ctx, "queue", 0, -1).Val() {
 		distinct[job] = true

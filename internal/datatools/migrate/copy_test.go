@@ -11,6 +11,7 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/internal/datatools/migrate"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
@@ -33,7 +34,7 @@ func testExpiryInTheSourceSparesRenewedKeys(t *testing.T, by method) {
 	for _, key := range []string{"rewritten", "extended", "untouched"} {
 		source.do(0, "PEXPIRE %s 1", key)
 	}
-	await(t, "the keys to expire", func() bool { return source.do(0, "EXISTS rewritten extended untouched") == "0" })
+	require.Eventually(t, "the keys to expire", func() bool { return source.do(0, "EXISTS rewritten extended untouched") == "0" })
 	if m.stop(); m.awaitEnd() != nil {
 		t.Fatal(m.err)
 	}
@@ -151,7 +152,7 @@ func TestIdleConnectionsAreKeptAlive(t *testing.T) {
 	made, _ := link.Connections()
 	storeLink.Both(faultproxy.Rules{Hold: true})
 	source.do(0, "SET k v")
-	await(t, "the lag to pass the timeout", func() bool { return m.Status().Lag > 3500*time.Millisecond })
+	require.Eventually(t, "the lag to pass the timeout", func() bool { return m.Status().Lag > 3500*time.Millisecond })
 	storeLink.Heal()
 	m.cutOver()
 	if now, _ := link.Connections(); now != made || store.do(0, "GET k") != "v" {
@@ -162,7 +163,7 @@ func TestIdleConnectionsAreKeptAlive(t *testing.T) {
 func TestStaleReplicaCannotBeCutOver(t *testing.T) {
 	primary, store := startPair(t, "--repl-diskless-sync-delay", "0")
 	replica := startRedis(t, "--replicaof", "127.0.0.1", primary.port)
-	await(t, "the replica", func() bool { return strings.Contains(replica.do(0, "INFO replication"), "link_status:up") })
+	require.Eventually(t, "the replica", func() bool { return strings.Contains(replica.do(0, "INFO replication"), "link_status:up") })
 	m := newMigration(t, replica.addr, store.addr, func(c *migrate.Config) { c.Timeout = 3 * time.Second })
 	assertTexts(t, m.check().Warnings, "is a replica")
 	m.startCopy().awaitSync()
@@ -181,7 +182,7 @@ func TestBusyDistantSourceEndsAtTheTimeout(t *testing.T) {
 	m.start()
 	client := source.db(0)
 	repeat(t, 2*time.Millisecond, func(ctx context.Context, _ int) error { return client.Incr(ctx, "counter").Err() })
-	await(t, "a write to arrive", func() bool { return store.do(0, "EXISTS counter") == "1" })
+	require.Eventually(t, "a write to arrive", func() bool { return store.do(0, "EXISTS counter") == "1" })
 	m.awaitSync().cutOver("clients still write to the source")
 }
 
@@ -202,7 +203,7 @@ func TestLossesInTheStoreAreReported(t *testing.T) {
 	source.fill(0, "k", 100)
 	m := newMigration(t, source.addr, store.addr).start().awaitSync()
 	store.do(0, "CONFIG SET maxmemory 100 maxmemory-policy allkeys-random")
-	await(t, "an eviction", func() bool { return !strings.Contains(store.do(0, "INFO stats"), "evicted_keys:0") })
+	require.Eventually(t, "an eviction", func() bool { return !strings.Contains(store.do(0, "INFO stats"), "evicted_keys:0") })
 	store.do(0, "FLUSHDB")
 	m.cutOver("has evicted", "has flushed the store")
 }
@@ -213,9 +214,7 @@ func TestFromAnotherStore(t *testing.T) {
 	source := startStore(t, embed.RouterConfig{WallClock: func() time.Time { return time.Now().Add(time.Hour) }})
 	store := startStore(t, embed.RouterConfig{NumberOfServers: 2})
 	for i, key := range []string{"", "a b\r\n\x00\xff", strings.Repeat("k", 60_000), "large"} {
-		if err := source.db(0).Set(t.Context(), key, strings.Repeat("v", i<<20), 0).Err(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, source.db(0).Set(t.Context(), key, strings.Repeat("v", i<<20), 0).Err())
 	}
 	source.do(1, "SET session 1 EX 1000")
 	m := newMigration(t, source.addr, testbed.FreePort().String()+","+store.addr).start().awaitSync()

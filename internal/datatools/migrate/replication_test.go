@@ -16,6 +16,7 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
@@ -64,7 +65,7 @@ func TestCommandsAreAppliedExactlyOnce(t *testing.T) {
 	for i := range 6 {
 		made, _ := link.Connections()
 		link.Down(faultproxy.Rules{ResetAfter: 300 + 70*i}) // within the reply of the first transaction
-		await(t, "connections to break", func() bool { now, _ := link.Connections(); return now > made+1 })
+		require.Eventually(t, "connections to break", func() bool { now, _ := link.Connections(); return now > made+1 })
 		link.Heal()
 		if m.awaitSync(); i%3 == 2 {
 			processes.KillRouter()
@@ -90,12 +91,12 @@ func TestNothingExpiresWhileTheCopyLags(t *testing.T) {
 		link.Both(faultproxy.Rules{Hold: true})
 		source.runLines(fmt.Sprint("SET early 1 PX 700; SET clock 1 PX 700; SET soon 1 EXAT ", time.Now().Unix()+500))
 	})
-	await(t, "the snapshot", func() bool { return strings.Contains(source.do(0, "INFO replication"), "state=online") })
+	require.Eventually(t, "the snapshot", func() bool { return strings.Contains(source.do(0, "INFO replication"), "state=online") })
 	source.runLines("APPEND early 0; PERSIST early; MSET counter 10 session s")
 	source.runLines("EVAL " + strings.ReplaceAll("redis.call('PEXPIRE','counter',50) redis.call('PEXPIRE','session',50) "+
 		"redis.call('INCR','counter') redis.call('PERSIST','counter') redis.call('RENAME','session','renamed') "+
 		"redis.call('EXPIREAT','renamed',4000000000) redis.call('SET','later',1,'PX',60)", " ", "~~") + " 0")
-	await(t, "the expiry", func() bool { return source.do(0, "EXISTS clock later") == "0" })
+	require.Eventually(t, "the expiry", func() bool { return source.do(0, "EXISTS clock later") == "0" })
 	link.Heal()
 	m.awaitSync().verify(4)
 	m.cutOver()
@@ -109,7 +110,7 @@ func TestStoreExpiresWhatTheSourceHasOverlooked(t *testing.T) {
 	source.do(0, "DEBUG SET-ACTIVE-EXPIRE 0")
 	m := newMigration(t, source.addr, store.addr, replicating).startAfterCheck(func() { source.do(0, "SET lock 1 PX 1") })
 	m.awaitSync()
-	await(t, "the key to expire", func() bool { return store.do(0, "EXISTS lock") == "0" })
+	require.Eventually(t, "the key to expire", func() bool { return store.do(0, "EXISTS lock") == "0" })
 	if source.do(0, "DBSIZE") != "1" {
 		t.Error("the source has deleted the key")
 	}
@@ -166,7 +167,7 @@ func TestOutputBufferStaysEmptyWhileTheStoreIsStuck(t *testing.T) {
 	drained := regexp.MustCompile(`flags=S .* omem=\d{1,5} `)
 	for i := range 32 {
 		source.do(0, "SET large %s%d", strings.Repeat("v", 1<<19), i)
-		await(t, "the output buffer", func() bool {
+		require.Eventually(t, "the output buffer", func() bool {
 			return strings.Contains(source.do(0, "INFO replication"), "state=online") && drained.MatchString(source.do(0, "CLIENT LIST TYPE replica"))
 		})
 	}
@@ -181,10 +182,10 @@ func TestOutputBufferStaysEmptyWhileTheStoreIsStuck(t *testing.T) {
 func TestReplicaAsSource(t *testing.T) {
 	primary, store := startPair(t)
 	replica := startRedis(t, "--replicaof", "127.0.0.1", primary.port)
-	await(t, "the replica", func() bool { return strings.Contains(replica.do(0, "INFO replication"), "link_status:up") })
+	require.Eventually(t, "the replica", func() bool { return strings.Contains(replica.do(0, "INFO replication"), "link_status:up") })
 	increment := func() {
 		want := primary.do(1, "INCR n")
-		await(t, "the replica", func() bool { return replica.do(1, "GET n") == want })
+		require.Eventually(t, "the replica", func() bool { return replica.do(1, "GET n") == want })
 	}
 	increment()
 	m := newMigration(t, replica.addr, store.addr, replicating).start().awaitSync()
@@ -263,9 +264,7 @@ func TestLiveRedisWithEveryType(t *testing.T) {
 		for i := first; i < min(first+5000, *queueJobs); i++ {
 			jobs = append(jobs, job(i))
 		}
-		if err := db.LPush(t.Context(), "queue", jobs...).Err(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, db.LPush(t.Context(), "queue", jobs...).Err())
 	}
 	source.do(0, "XGROUP CREATE log workers $ MKSTREAM")
 	const jobsPerCall = 10
@@ -317,7 +316,5 @@ func TestLiveRedisWithEveryType(t *testing.T) {
 // blockSnapshots makes every BGSAVE fail, with a directory in the place of its file.
 func (r *redisServer) blockSnapshots() {
 	r.do(0, "CONFIG SET stop-writes-on-bgsave-error no")
-	if err := os.Mkdir(filepath.Join(r.db(0).ConfigGet(r.t.Context(), "dir").Val()["dir"], "dump.rdb"), 0o700); err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, os.Mkdir(filepath.Join(r.db(0).ConfigGet(r.t.Context(), "dir").Val()["dir"], "dump.rdb"), 0o700))
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/datatools/migrate"
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
@@ -32,22 +33,6 @@ func TestMain(m *testing.M) {
 
 // testTimeout bounds every wait. Only a failing test reaches it.
 const testTimeout = time.Minute
-
-func await(t *testing.T, description string, condition func() bool) {
-	t.Helper()
-	awaitFor(t, testTimeout, description, condition)
-}
-
-func awaitFor(t *testing.T, limit time.Duration, description string, condition func() bool) {
-	t.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for end := time.Now().Add(limit); !condition(); <-tick.C {
-		if time.Now().After(end) {
-			t.Fatalf("timed out waiting for %s", description)
-		}
-	}
-}
 
 // server is a Redis or a store, as its clients see it.
 type server struct {
@@ -99,9 +84,7 @@ func (s *server) fill(db int, prefix string, keys int) {
 	for i := range keys {
 		pairs = append(pairs, fmt.Sprint(prefix, i), "v")
 	}
-	if err := s.db(db).MSet(s.t.Context(), pairs...).Err(); err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, s.db(db).MSet(s.t.Context(), pairs...).Err())
 }
 
 // contents returns "value expiry" by "database key", without the keys that are about to expire. The expiry
@@ -111,9 +94,7 @@ func (s *server) contents(databases int) map[string]string {
 	ctx, all := s.t.Context(), map[string]string{}
 	for db := range databases {
 		keys, err := s.db(db).Keys(ctx, "*").Result()
-		if err != nil {
-			s.t.Fatal(err)
-		}
+		require.NoError(s.t, err)
 		keys = slices.DeleteFunc(keys, func(key string) bool { return strings.HasPrefix(key, "dsctl-loading:") && strings.Count(key, ":") == 2 })
 		p := s.db(db).Pipeline()
 		values, expiries := make([]*redis.StringCmd, len(keys)), make([]*redis.DurationCmd, len(keys))
@@ -177,15 +158,13 @@ func (r *redisServer) start() {
 	r.t.Helper()
 	cmd := exec.Command(difftest.Need(r.t, "redis-server", "redis-server"), r.args...)
 	cmd.Stdout, cmd.WaitDelay = &r.log, time.Second
-	if err := cmd.Start(); err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, cmd.Start())
 	r.cmd = cmd
-	await(r.t, "redis-server to listen", func() bool {
+	require.Eventually(r.t, "redis-server to listen", func() bool {
 		c, err := net.Dial("tcp", r.addr)
 		return err == nil && c.Close() == nil
 	})
-	await(r.t, "redis-server to load", func() bool { return r.db(0).Ping(r.t.Context()).Err() == nil })
+	require.Eventually(r.t, "redis-server to load", func() bool { return r.db(0).Ping(r.t.Context()).Err() == nil })
 }
 
 func (r *redisServer) kill() {
@@ -208,9 +187,7 @@ func startStore(t *testing.T, cfg embed.RouterConfig) *server {
 func startProxy(t *testing.T, upstream string) *faultproxy.Proxy {
 	t.Helper()
 	p, err := faultproxy.New()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(p.Close)
 	p.Upstream(upstream)
 	return p
@@ -265,9 +242,7 @@ func (m *migration) Verify(ctx context.Context) (migrate.Verification, error) {
 func (m *migration) check() *migrate.Plan {
 	m.t.Helper()
 	plan, err := m.Check(m.t.Context())
-	if err != nil {
-		m.t.Fatal(err)
-	}
+	require.NoError(m.t, err)
 	return plan
 }
 
@@ -310,7 +285,7 @@ func (m *migration) awaitSync() *migration {
 func (m *migration) awaitSyncFor(limit time.Duration) {
 	m.t.Helper()
 	began := time.Now()
-	awaitFor(m.t, limit, "the copy to catch up", func() bool {
+	require.Within(m.t, limit, "the copy to catch up", func() bool {
 		if m.ended() {
 			m.t.Fatalf("the copy has ended: %v", m.err)
 		}
@@ -321,7 +296,7 @@ func (m *migration) awaitSyncFor(limit time.Duration) {
 
 func (m *migration) awaitNote(part string) {
 	m.t.Helper()
-	await(m.t, "the note "+part, func() (found bool) {
+	require.Eventually(m.t, "the note "+part, func() (found bool) {
 		m.notes.Range(func(text, _ any) bool {
 			found = strings.Contains(text.(string), part)
 			return !found
@@ -332,7 +307,7 @@ func (m *migration) awaitNote(part string) {
 
 func (m *migration) awaitEnd() error {
 	m.t.Helper()
-	await(m.t, "the copy to end", m.ended)
+	require.Eventually(m.t, "the copy to end", m.ended)
 	return m.err
 }
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
@@ -33,7 +34,7 @@ func TestCheckOutlastsALostConnectionToTheStore(t *testing.T) {
 		_, err := m.Check(t.Context())
 		checked <- err
 	}()
-	await(t, "the check to reach the source", func() bool { made, _ := sourceLink.Connections(); return made > 0 })
+	require.Eventually(t, "the check to reach the source", func() bool { made, _ := sourceLink.Connections(); return made > 0 })
 	storeLink.Cut()
 	sourceLink.Heal()
 	if err := <-checked; err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // runLines runs commands in database 0. They are separated by semicolons or newlines. In an argument, ~~
@@ -84,7 +85,7 @@ func TestFieldExpiryFromAnotherStore(t *testing.T) {
 	m := newMigration(t, source.addr, store.addr, replicating).start().awaitSync()
 	source.do(0, "HPEXPIRE small 300 FIELDS 1 b")
 	m.awaitSync()
-	await(t, "the field to expire", func() bool { return source.do(0, "HLEN small") == "2" && store.do(0, "HLEN small") == "2" })
+	require.Eventually(t, "the field to expire", func() bool { return source.do(0, "HLEN small") == "2" && store.do(0, "HLEN small") == "2" })
 	source.runLines("HSET small d 4; HEXPIREAT large 4000000100 FIELDS 1 f2") // the expiry was no client's write
 	m.cutOver()
 	if got := store.do(0, "HEXPIRETIME large FIELDS 3 f1 f2 f3"); !regexp.MustCompile(`^\[400000000. 400000010. -1]$`).MatchString(got) {

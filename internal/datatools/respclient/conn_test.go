@@ -13,6 +13,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/test/fakerouter"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestMalformedRepliesAreErrors(t *testing.T) {
@@ -86,9 +87,7 @@ func TestWaitReportsARefusalWithinAReply(t *testing.T) {
 	r := fakerouter.Start(t, "127.0.0.1:0")
 	r.SetReply("EXEC", []any{"OK", fakerouter.Error("OOM")})
 	c, err := Dial(t.Context(), Endpoint{Addr: r.Addr()}, Options{ConnectTimeout: time.Minute, ReplyTimeout: func() time.Duration { return time.Minute }})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer c.Close()
 	if err := cmp.Or(c.Send(new(Pipeline).Add("EXEC").Add("PING")), c.Wait()); err != Refusal("OOM") {
 		t.Error(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // In memory and in many runs, a hash comes out sorted with the last value of each field, and a list
@@ -27,9 +28,7 @@ func TestBuffer(t *testing.T) {
 		for i := range 5000 {
 			m := dump.Member{Name: fmt.Append(nil, rng.IntN(2000)), Value: fmt.Append(nil, i), Expiry: int64(i)}
 			fields[string(m.Name)], elements = fmt.Sprint(i, " ", i), append(elements, string(m.Name))
-			if err := errors.Join(hash.Add(&m), list.Add(&m)); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, errors.Join(hash.Add(&m), list.Add(&m)))
 		}
 		for range 2 {
 			gotFields, gotElements, hashes := map[string]string{}, []string(nil), []uint32(nil)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 var queueJobs = flag.Int("jobs", 4000, "the number of jobs in TestBackupOfBusyQueues")
@@ -46,7 +47,7 @@ func TestBackupOfBusyQueues(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "b.rdb")
 		before, began := moves.Load(), time.Now()
 		_, err := transfer.Backup(t.Context(), from, path, quiet())
-		must(t, err)
+		require.NoError(t, err)
 		moved := moves.Load() - before
 		t.Logf("the backup took %v, during which %d jobs moved", time.Since(began), moved)
 		assertEveryJobOnce(t, path, *queueJobs)
@@ -69,9 +70,9 @@ func enqueueJobs(t *testing.T, db *redis.Client, count int) {
 				delayed = append(delayed, redis.Z{Score: float64(job - count), Member: job})
 			}
 		}
-		must(t, db.RPush(t.Context(), "waiting", waiting...).Err())
+		require.NoError(t, db.RPush(t.Context(), "waiting", waiting...).Err())
 		if len(delayed) > 0 {
-			must(t, db.ZAdd(t.Context(), "delayed", delayed...).Err())
+			require.NoError(t, db.ZAdd(t.Context(), "delayed", delayed...).Err())
 		}
 	}
 }
@@ -104,10 +105,10 @@ func assertEveryJobOnce(t *testing.T, path string, count int) {
 	for _, queue := range []*redis.StringSliceCmd{
 		db.LRange(ctx, "waiting", 0, -1), db.LRange(ctx, "active", 0, -1), db.ZRange(ctx, "delayed", 0, -1),
 	} {
-		must(t, queue.Err())
+		require.NoError(t, queue.Err())
 		for _, text := range queue.Val() {
 			job, err := strconv.Atoi(text)
-			must(t, err)
+			require.NoError(t, err)
 			jobs = append(jobs, job)
 		}
 	}

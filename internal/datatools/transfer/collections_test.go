@@ -21,6 +21,7 @@ import (
 	"github.com/distributedstorage/ds/internal/datatools/staging"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
@@ -105,12 +106,12 @@ func TestCollectionsInEveryFormat(t *testing.T) {
 	db := connect(t, c)
 	run(t, db, "RPUSH integers old", "SET large:list old EX 1000", "HSET large:hash stale 1", "HSET set stale 1")
 	_, err := transfer.Restore(t.Context(), addressOf(c), filepath.Join(filepath.Dir(socket), "dump.rdb"), true, quiet())
-	must(t, err)
+	require.NoError(t, err)
 	assertSameKeys(t, "restored", want, readAllKeys(t, db))
 
 	path := filepath.Join(t.TempDir(), "b.rdb")
 	_, err = transfer.Backup(t.Context(), addressOf(c), path, quiet())
-	must(t, err)
+	require.NoError(t, err)
 	again, againSocket := startRedis(t, "--dir", filepath.Dir(path), "--dbfilename", "b.rdb")
 	assertSameKeys(t, "Redis on the backup", want, readAllKeys(t, again))
 	if fields := again.HKeys(t.Context(), "binary").Val(); len(fields) == 0 || !slices.Equal(fields, old.HKeys(t.Context(), "binary").Val()) {
@@ -118,17 +119,17 @@ func TestCollectionsInEveryFormat(t *testing.T) {
 	}
 
 	var commands, lines bytes.Buffer
-	must(t, transfer.Export(t.Context(), path, dump.NewCommands(&commands), quiet()))
+	require.NoError(t, transfer.Export(t.Context(), path, dump.NewCommands(&commands), quiet()))
 	run(t, again, "FUNCTION FLUSH")
 	pipe := exec.Command(difftest.Need(t, "redis-cli", "redis-tools"), "-s", againSocket, "--pipe")
 	pipe.Stdin = &commands
-	must(t, pipe.Run())
+	require.NoError(t, pipe.Run())
 	assertSameKeys(t, "the commands over the same keys", want, readAllKeys(t, again))
 
-	must(t, transfer.Export(t.Context(), path, dump.NewJSON(&lines), quiet()))
+	require.NoError(t, transfer.Export(t.Context(), path, dump.NewJSON(&lines), quiet()))
 	run(t, db, "FLUSHALL", "FUNCTION FLUSH")
 	_, err = transfer.Restore(t.Context(), addressOf(c), writeFile(t, lines.String()), false, quiet())
-	must(t, err)
+	require.NoError(t, err)
 	assertSameKeys(t, "JSON Lines", want, readAllKeys(t, db))
 }
 
@@ -148,12 +149,12 @@ func assertRoundTrip(t *testing.T, c *embedtest.Cluster, lines, want string) (ba
 	t.Helper()
 	run(t, connect(t, c), "FLUSHALL", "ACL SETUSER u on >pw ~* +@read +@write +@connection +@transaction +config|get")
 	_, err := transfer.Restore(t.Context(), transfer.Address{Host: addressOf(c).Host, User: "u", Password: "pw"}, writeFile(t, lines), false, quiet())
-	must(t, err)
+	require.NoError(t, err)
 	backup = filepath.Join(t.TempDir(), "b.rdb")
 	_, err = transfer.Backup(t.Context(), addressOf(c), backup, quiet())
-	must(t, err)
+	require.NoError(t, err)
 	var got strings.Builder
-	must(t, transfer.Export(t.Context(), backup, dump.NewJSON(&got), quiet()))
+	require.NoError(t, transfer.Export(t.Context(), backup, dump.NewJSON(&got), quiet()))
 	sorted := func(text string) []string { // the order of a large hash is not kept
 		return slices.Sorted(strings.SplitSeq(strings.NewReplacer("[[", "],[", "]]", "],[").Replace(text), "],["))
 	}
@@ -176,9 +177,9 @@ func TestFieldExpiry(t *testing.T) {
 		backup := assertRoundTrip(t, c, strings.Replace(line, "[[", `[["gone","v",1],[`, 1), line)
 		run(t, db, "FLUSHALL")
 		_, err := transfer.Restore(t.Context(), addressOf(c), backup, false, quiet())
-		must(t, err)
+		require.NoError(t, err)
 		if n < 1000 {
-			must(t, db.RestoreReplace(t.Context(), "h", 0, db.Dump(t.Context(), "h").Val()).Err())
+			require.NoError(t, db.RestoreReplace(t.Context(), "h", 0, db.Dump(t.Context(), "h").Val()).Err())
 		}
 		if got := fmt.Sprint(db.Do(t.Context(), "HPEXPIRETIME", "h", "FIELDS", 3, "f1", "last", "gone").Val(), db.HLen(t.Context(), "h").Val()); got != fmt.Sprint("[4000000000001 -1 -2] ", n+1) {
 			t.Errorf("%d fields: %s", n, got)
@@ -231,7 +232,7 @@ func TestInterruptedRestoreOfAList(t *testing.T) {
 	db := connect(t, c)
 	run(t, db, "RPUSH queue old")
 	link, err := faultproxy.New()
-	must(t, err)
+	require.NoError(t, err)
 	defer link.Close()
 	link.Upstream(addressOf(c).Host)
 	link.Up(faultproxy.Rules{ResetAfter: 20_000})
@@ -274,7 +275,7 @@ func TestBackupFollowsPinnedCollections(t *testing.T) {
 	}
 	path := filepath.Join(t.TempDir(), "b.rdb")
 	_, err := transfer.Backup(t.Context(), addressOf(c), path, o)
-	must(t, err)
+	require.NoError(t, err)
 	theirs, _ := startRedis(t, "--dir", filepath.Dir(path), "--dbfilename", "b.rdb")
 	if all := readAllKeys(t, theirs); all["0 string"] != "v -1ns" {
 		t.Error("the keys were not changed during the backup")

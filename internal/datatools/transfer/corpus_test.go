@@ -11,6 +11,7 @@ import (
 	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // TestPublicDumps restores the dumps that the pattern DS_DUMPS matches, such as the test files of other
@@ -45,10 +46,10 @@ func TestPublicDumps(t *testing.T) {
 			}
 			again := filepath.Join(t.TempDir(), "b.rdb")
 			_, err = transfer.Backup(t.Context(), addressOf(c), again, o)
-			must(t, err)
+			require.NoError(t, err)
 			run(t, db, "FLUSHALL", "FUNCTION FLUSH")
 			_, err = transfer.Restore(t.Context(), addressOf(c), again, false, o)
-			must(t, err)
+			require.NoError(t, err)
 			assertSameKeys(t, "restored from the backup", restored, readAllKeys(t, db))
 		})
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // corruptEverywhere changes a byte of each occurrence of a text in the servers' logs, and empties all caches.
@@ -22,17 +23,17 @@ func corruptEverywhere(t *testing.T, c *embedtest.Cluster, text string) {
 	c.StopAll()
 	for server := range 3 {
 		logs, err := filepath.Glob(filepath.Join(c.Dir(server), "*.log"))
-		must(t, err)
+		require.NoError(t, err)
 		for _, name := range logs {
 			data, err := os.ReadFile(name)
-			must(t, err)
+			require.NoError(t, err)
 			f, err := os.OpenFile(name, os.O_WRONLY, 0)
-			must(t, err)
+			require.NoError(t, err)
 			for _, at := range regexp.MustCompile(text).FindAllIndex(bytes.TrimRight(data, "\x00"), -1) {
 				_, err = f.WriteAt([]byte("!"), int64(at[0]))
-				must(t, err)
+				require.NoError(t, err)
 			}
-			must(t, f.Close())
+			require.NoError(t, f.Close())
 		}
 	}
 	c.StartAll()
@@ -67,7 +68,7 @@ func TestBackupLeavesOutCorruptKeys(t *testing.T) {
 		mended = true
 	}
 	res, err := transfer.Backup(t.Context(), addressOf(c), path, o)
-	must(t, err)
+	require.NoError(t, err)
 	var names []string
 	for _, k := range res.Damaged {
 		names = append(names, k.Name())
@@ -81,7 +82,7 @@ func TestBackupLeavesOutCorruptKeys(t *testing.T) {
 	want := readAllKeys(t, db)
 	run(t, db, "FLUSHALL")
 	_, err = transfer.Restore(t.Context(), addressOf(c), path, false, quiet())
-	must(t, err)
+	require.NoError(t, err)
 	assertSameKeys(t, "restored", want, readAllKeys(t, db))
 }
 
@@ -119,7 +120,7 @@ func TestCorruptKeysCanBeDeleted(t *testing.T) {
 		}
 		return nil
 	})
-	must(t, err)
+	require.NoError(t, err)
 	if left := db.Keys(ctx, "*").Val(); len(left) > 0 {
 		t.Fatalf("%q are left", left)
 	}

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestBackupRemovesLeftovers(t *testing.T) {
@@ -23,9 +25,7 @@ func TestBackupRemovesLeftovers(t *testing.T) {
 	}
 	for _, f := range files {
 		path, at := filepath.Join(dir, f.name), time.Now().Add(-f.age)
-		if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Chtimes(path, at, at)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(os.WriteFile(path, nil, 0o600), os.Chtimes(path, at, at)))
 	}
 	// Leftovers are removed before the backup connects, so no router is needed.
 	ctx, cancel := context.WithCancel(t.Context())

@@ -15,6 +15,7 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // requestCounter counts the writes that contain a command. A client needs one for each round trip.
@@ -32,8 +33,7 @@ func (r requestCounter) Write(p []byte) (int, error) {
 
 // countRequests returns the address of a proxy for a store.
 func countRequests(t *testing.T, to transfer.Address, count *atomic.Int64) transfer.Address {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	l := require.Listen(t)
 	var tasks sync.WaitGroup
 	t.Cleanup(func() { l.Close(); tasks.Wait() })
 	tasks.Go(func() {
@@ -64,7 +64,7 @@ func runForEach(t *testing.T, db *redis.Client, n int, line string) {
 		}
 		return nil
 	})
-	must(t, err)
+	require.NoError(t, err)
 }
 
 // There are more collections than the router's budget has room for snapshots, and all change during the backup. The
@@ -123,7 +123,7 @@ func TestSnapshotsAreLimitedByMemory(t *testing.T) {
 		t.Fatalf("%d snapshots, then %v", granted, err)
 	}
 	id := replies[0].(*redis.Cmd).Val().([]any)[0]
-	must(t, first.Do(ctx, "DS", "SNAPSHOT", "DROP", id).Err())
-	must(t, first.Do(ctx, "DS", "SNAPSHOT", "TAKE", "list").Err())
+	require.NoError(t, first.Do(ctx, "DS", "SNAPSHOT", "DROP", id).Err())
+	require.NoError(t, first.Do(ctx, "DS", "SNAPSHOT", "TAKE", "list").Err())
 	run(t, db, "DS SNAPSHOT TAKE list")
 }

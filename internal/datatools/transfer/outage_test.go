@@ -13,6 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/test/fakerouter"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -27,7 +28,7 @@ func TestFailover(t *testing.T) {
 	a := transfer.Address{Host: leaderless.Addr() + "," + testbed.FreePort().String() + "," + addressOf(c).Host}
 	restarts := 0
 	cutOnce := func() transfer.Options {
-		o, cut := quiet(), sync.OnceFunc(func() { must(t, db.ClientKillByFilter(t.Context(), "TYPE", "normal").Err()) })
+		o, cut := quiet(), sync.OnceFunc(func() { require.NoError(t, db.ClientKillByFilter(t.Context(), "TYPE", "normal").Err()) })
 		o.Progress, o.Note = func(int64, int64) { cut() }, func(string) { restarts++ }
 		return o
 	}
@@ -36,7 +37,7 @@ func TestFailover(t *testing.T) {
 	}
 	path := filepath.Join(t.TempDir(), "b.rdb")
 	_, err := transfer.Backup(t.Context(), a, path, cutOnce())
-	must(t, err)
+	require.NoError(t, err)
 	if n := len(readBackup(t, path)); n != 1200 || restarts != 2 {
 		t.Errorf("%d keys after %d restarts", n, restarts)
 	}
@@ -70,17 +71,17 @@ func TestIdleTimeout(t *testing.T) {
 	c := startStore(t, embed.RouterConfig{})
 	db := connect(t, c)
 	fill(t, db, 10, "v")
-	must(t, db.ConfigSet(t.Context(), "timeout", "1").Err())
+	require.NoError(t, db.ConfigSet(t.Context(), "timeout", "1").Err())
 	o := quiet()
 	stall := sync.OnceFunc(func() {
 		idle, err := net.Dial("tcp", addressOf(c).Host)
-		must(t, err)
+		require.NoError(t, err)
 		defer idle.Close()
 		_, _ = idle.Read(make([]byte, 1))
 	})
 	o.Progress, o.Note = func(int64, int64) { stall() }, func(text string) { t.Error(text) }
 	_, err := transfer.Backup(t.Context(), addressOf(c), filepath.Join(t.TempDir(), "b"), o)
-	must(t, err)
+	require.NoError(t, err)
 }
 
 // TestRestoreTimesOut has the store take a write and never answer it.
@@ -104,11 +105,11 @@ func TestBackupWithLimitedPermissions(t *testing.T) {
 	db := connect(t, c)
 	fill(t, db, 10, "v")
 	a := transfer.Address{Host: addressOf(c).Host, User: "backup", Password: "pw"}
-	must(t, db.ACLSetUser(t.Context(), "backup", "on", ">pw", "~*", "+@read", "+@connection", "-@dangerous").Err())
+	require.NoError(t, db.ACLSetUser(t.Context(), "backup", "on", ">pw", "~*", "+@read", "+@connection", "-@dangerous").Err())
 	if n := len(backup(t, a)); n != 10 {
 		t.Errorf("%d keys", n)
 	}
-	must(t, db.ACLSetUser(t.Context(), "backup", "resetkeys", "~k1").Err())
+	require.NoError(t, db.ACLSetUser(t.Context(), "backup", "resetkeys", "~k1").Err())
 	if _, err := transfer.Backup(t.Context(), a, filepath.Join(t.TempDir(), "b"), quiet()); err == nil || !strings.Contains(err.Error(), "NOPERM") {
 		t.Errorf("a user that may not read every key: %v", err)
 	}

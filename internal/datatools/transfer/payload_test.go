@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // The tests of DUMP and RESTORE are here because they share their data with those of the files.
@@ -32,7 +33,7 @@ func TestPayloadsInBothDirections(t *testing.T) {
 				dump = []any{"EVAL", "return redis.call('DUMP', KEYS[1])", 1, key}
 			}
 			payload, err := from.Do(ctx, dump...).Text()
-			must(t, err)
+			require.NoError(t, err)
 			expiry, _ := from.Do(ctx, "PEXPIRETIME", key).Int64()
 			switch restore := []any{"RESTORE", key, max(0, expiry), payload, "ABSTTL", "REPLACE"}; i % 3 {
 			case 0:
@@ -99,10 +100,10 @@ func TestRestoreSetsAccessStatistics(t *testing.T) {
 	db, ctx := connect(t, startStore(t, embed.RouterConfig{})), t.Context()
 	for _, payload := range []string{seal(9, "\x00\x01v"), seal(9, "\x00\x80\x00\x10\x00\x00"+strings.Repeat("v", 1<<20))} {
 		run(t, db, "CONFIG SET maxmemory-policy allkeys-lru")
-		must(t, db.Do(ctx, "RESTORE", "k", 0, payload, "REPLACE", "IDLETIME", 5000).Err())
+		require.NoError(t, db.Do(ctx, "RESTORE", "k", 0, payload, "REPLACE", "IDLETIME", 5000).Err())
 		idle := db.ObjectIdleTime(ctx, "k").Val().Seconds()
 		run(t, db, "CONFIG SET maxmemory-policy allkeys-lfu")
-		must(t, db.Eval(ctx, "return redis.call('RESTORE', KEYS[1], 0, ARGV[1], 'REPLACE', 'FREQ', 100)", []string{"k"}, payload).Err())
+		require.NoError(t, db.Eval(ctx, "return redis.call('RESTORE', KEYS[1], 0, ARGV[1], 'REPLACE', 'FREQ', 100)", []string{"k"}, payload).Err())
 		if frequency := db.ObjectFreq(ctx, "k").Val(); idle < 5000 || idle > 5100 || frequency < 99 || frequency > 100 {
 			t.Errorf("%d bytes: idle for %v s, frequency %d", len(payload), idle, frequency)
 		}

@@ -12,20 +12,14 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func writeFile(t *testing.T, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "keys")
-	must(t, os.WriteFile(path, []byte(text), 0o600))
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	return path
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // kilobytes returns JSON Lines with n keys of about 1,000 bytes.
@@ -58,9 +52,9 @@ func TestRestoreRespectsMaxmemory(t *testing.T) {
 	t.Parallel()
 	c := startStore(t, embed.RouterConfig{})
 	db := connect(t, c)
-	must(t, db.ConfigSet(t.Context(), "maxmemory", "100000").Err())
+	require.NoError(t, db.ConfigSet(t.Context(), "maxmemory", "100000").Err())
 	restore := func(policy, text string) (transfer.Restored, error) {
-		must(t, db.ConfigSet(t.Context(), "maxmemory-policy", policy).Err())
+		require.NoError(t, db.ConfigSet(t.Context(), "maxmemory-policy", policy).Err())
 		return transfer.Restore(t.Context(), addressOf(c), writeFile(t, text), true, quiet())
 	}
 	refuses := func(policy, text string, keys int) {
@@ -96,7 +90,7 @@ func TestPipesAndLinks(t *testing.T) {
 	fill(t, connect(t, c), 10, "v")
 	dir := t.TempDir()
 	pipe, link, target := filepath.Join(dir, "pipe"), filepath.Join(dir, "link"), filepath.Join(dir, "target")
-	must(t, syscall.Mkfifo(pipe, 0o600))
+	require.NoError(t, syscall.Mkfifo(pipe, 0o600))
 	written := make(chan error)
 	go func() {
 		_, err := transfer.Backup(t.Context(), addressOf(c), pipe, quiet())
@@ -105,12 +99,12 @@ func TestPipesAndLinks(t *testing.T) {
 	if res, err := transfer.Restore(t.Context(), addressOf(c), pipe, true, quiet()); err != nil || res.Keys != 10 {
 		t.Errorf("%+v, %v", res, err)
 	}
-	must(t, <-written)
+	require.NoError(t, <-written)
 
-	must(t, os.Symlink("target", link))
+	require.NoError(t, os.Symlink("target", link))
 	for range 2 { // the target is absent, then present
 		_, err := transfer.Backup(t.Context(), addressOf(c), link, quiet())
-		must(t, err)
+		require.NoError(t, err)
 		if _, err := os.Readlink(link); err != nil || len(readBackup(t, target)) != 10 {
 			t.Errorf("the link was not followed: %v", err)
 		}

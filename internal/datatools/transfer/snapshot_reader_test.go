@@ -19,6 +19,7 @@ import (
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -48,9 +49,7 @@ func connect(t *testing.T, c *embedtest.Cluster) *redis.Client {
 func readBackup(t *testing.T, path string) map[string]string {
 	t.Helper()
 	f, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer f.Close()
 	all := map[string]string{}
 	from, err := dump.Open(f)
@@ -81,9 +80,7 @@ func TestPointInTime(t *testing.T) {
 	c := embedtest.New(t, embed.RouterConfig{})
 	addr := c.Router().ClientsAddr()
 	var bank load.Bank
-	if err := bank.Prepare(t.Context(), addr); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, bank.Prepare(t.Context(), addr))
 	stop := load.Background(t.Context(), func(ctx context.Context) { bank.MoveMoney(ctx, addr, 8, time.Microsecond) })
 	path := filepath.Join(t.TempDir(), "b.rdb")
 	for range 3 {

@@ -9,31 +9,26 @@ import (
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/kv/rdb"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // With more overrides than fit into memory, each key is still written once, with its last value.
 func TestManyChanges(t *testing.T) {
 	s, err := newSpool(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer s.close()
 	const keys = 10_000
 	s.maxInMemory = keys
 	read := func(round string, i int, fromScan bool) {
 		r := &dump.Record{DB: i % 3, Key: fmt.Append(nil, i), Size: int64(len(round)), Value: strings.NewReader(round)}
-		if err := s.put(r, fromScan); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.put(r, fromScan))
 	}
 	for i := range keys {
 		read("first", i, true)
 	}
 	for i := range 2 * keys { // delete each key twice
 		i %= keys
-		if err := s.putDeleted(i%3, fmt.Append(nil, i)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.putDeleted(i%3, fmt.Append(nil, i)))
 	}
 	for i := 0; i < keys; i += 2 {
 		read("next", i, false)

@@ -23,6 +23,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/rdb"
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -51,7 +52,7 @@ func TestToAnotherStore(t *testing.T) {
 			value = strings.Repeat("0123456789", 400_000)
 		}
 		db.Select(ctx, n*3)
-		must(t, db.Set(ctx, key, value, time.Duration(n)*time.Hour).Err())
+		require.NoError(t, db.Set(ctx, key, value, time.Duration(n)*time.Hour).Err())
 	}
 	path := filepath.Join(t.TempDir(), "b.rdb.gz")
 	if res, err := transfer.Backup(ctx, addressOf(from), path, quiet()); err != nil || res.Keys != 5 {
@@ -72,7 +73,7 @@ func TestRefusals(t *testing.T) {
 	c := startStore(t, embed.RouterConfig{Databases: 4, MaxValue: 1000})
 	var whole bytes.Buffer
 	w := dump.NewRDB(&whole, rdb.Redis50, "")
-	must(t, w.Write(&dump.Record{Key: []byte("k"), Size: 1, Value: strings.NewReader("v")}))
+	require.NoError(t, w.Write(&dump.Record{Key: []byte("k"), Size: 1, Value: strings.NewReader("v")}))
 	_ = w.Close()
 	torn := whole.String()[:whole.Len()-9]
 	for _, r := range []struct{ text, want string }{
@@ -140,7 +141,7 @@ func fill(t *testing.T, db *redis.Client, keys int, value string) {
 		}
 		return nil
 	})
-	must(t, err)
+	require.NoError(t, err)
 }
 
 // Clients write large values to a full store, causing evictions. A backup still completes, with no torn
@@ -150,7 +151,7 @@ func TestUnderPressure(t *testing.T) {
 	c := startStore(t, embed.RouterConfig{})
 	db := connect(t, c)
 	for name, value := range map[string]string{"maxmemory": "5mb", "maxmemory-policy": "allkeys-lru"} {
-		must(t, db.ConfigSet(t.Context(), name, value).Err())
+		require.NoError(t, db.ConfigSet(t.Context(), name, value).Err())
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	var clients sync.WaitGroup
@@ -217,7 +218,7 @@ func TestAppendOnlyFiles(t *testing.T) {
 	cli := difftest.Need(t, "redis-cli", "redis-tools")
 	old, socket := startRedis(t, "--appendonly", "yes", "--aof-timestamp-enabled", "yes")
 	fill(t, old, 1000, "old")
-	must(t, old.BgRewriteAOF(t.Context()).Err())
+	require.NoError(t, old.BgRewriteAOF(t.Context()).Err())
 	for tick := time.Tick(5 * time.Millisecond); strings.Contains(old.Info(t.Context(), "persistence").Val(), "aof_rewrite_in_progress:1"); {
 		<-tick
 	}
@@ -260,7 +261,7 @@ func readAllKeys(t *testing.T, db *redis.Client) map[string]string {
 			break
 		}
 		keys, keysErr := conn.Keys(ctx, "*").Result()
-		must(t, cmp.Or(err, keysErr))
+		require.NoError(t, cmp.Or(err, keysErr))
 		p := conn.Pipeline() // for the types of which a test has thousands
 		for _, key := range keys {
 			p.Get(ctx, key)
@@ -277,7 +278,7 @@ func readAllKeys(t *testing.T, db *redis.Client) map[string]string {
 					value, err = readStream(ctx, conn, key)
 				}
 			}
-			must(t, err)
+			require.NoError(t, err)
 			all[fmt.Sprint(n, " ", key)] = fmt.Sprint(value, " ", replies[3*i+2].(*redis.DurationCmd).Val())
 		}
 	}

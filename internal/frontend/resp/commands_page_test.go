@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/command/spec"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 var write = flag.Bool("write", false, "regenerate docs/commands.md")
@@ -29,9 +30,7 @@ func TestCommandsPage(t *testing.T) {
 	const path = "../../../docs/commands.md"
 	page := commandsPage(referenceNames(t))
 	if *write {
-		if err := os.WriteFile(path, []byte(page), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(path, []byte(page), 0o644))
 	}
 	if got, err := os.ReadFile(path); err != nil || string(got) != page {
 		t.Errorf("%s does not match the command table (%v): run this test with -write", path, err)
@@ -113,9 +112,7 @@ func missingSection(failing namesByNote) string {
 // referenceNames returns the commands and subcommands of Redis 7.4 and Valkey 8.
 func referenceNames(t *testing.T) (names []string) {
 	text, err := os.ReadFile("testdata/command-names")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for line := range strings.Lines(string(text)) {
 		if !strings.HasPrefix(line, "#") {
 			names = append(names, strings.Fields(line)...)

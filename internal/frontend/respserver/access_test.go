@@ -8,6 +8,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command/acl"
 	"github.com/distributedstorage/ds/internal/frontend/resp"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // newAccessServer returns a port that has users and settings, and no sockets.
@@ -16,9 +17,7 @@ func newAccessServer(t *testing.T, adjust func(*Config)) *Server {
 	cfg := testConfig(newMapEngine(), nil)
 	adjust(&cfg)
 	s := New(cfg)
-	if err := s.users.start(&s.cfg); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.users.start(&s.cfg))
 	return s
 }
 

@@ -3,6 +3,8 @@ package respserver
 import (
 	"errors"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // startReplicated starts a port whose commits end when the test sends their result.
@@ -30,7 +32,7 @@ func TestChangeIsAcknowledgedAfterItsCommit(t *testing.T) {
 	for command, replies := range changingCommands {
 		s, commits := startReplicated(t)
 		client, other := dial(t, s), dial(t, s)
-		waitFor(t, func() bool { return s.connCount() == 2 })
+		require.Eventually(t, "two connections", func() bool { return s.connCount() == 2 })
 		client.send("ECHO before\r\n" + command + "\r\nPING\r\nQUIT\r\n")
 		client.want("$6", "before")
 		result := <-commits

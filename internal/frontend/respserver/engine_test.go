@@ -11,6 +11,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/frontend/resp/resptest"
 	"github.com/distributedstorage/ds/internal/ops/config"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
@@ -126,9 +127,7 @@ func startPort(t testing.TB, adjust func(*Config)) (*Server, *mapEngine) {
 		adjust(&cfg)
 	}
 	s := New(cfg)
-	if err := s.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Start())
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
@@ -143,9 +142,7 @@ func startLoops(t testing.TB, submit func([]step.Input)) (loops []*netpoll.Loop,
 	var running sync.WaitGroup
 	for range 2 {
 		l, err := netpoll.New()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		loops = append(loops, l)
 		running.Go(func() { l.Run(submit) })
 	}

@@ -6,6 +6,8 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // After a half-close, the commands already received are executed and replied to.
@@ -13,9 +15,7 @@ func TestHalfClosedClientGetsReplies(t *testing.T) {
 	s, _ := startPort(t, nil)
 	k := dial(t, s)
 	k.send("SET a 1\r\nGET a\r\nDBSIZE\r\nGET a\r\nGET")
-	if err := k.conn.(*net.TCPConn).CloseWrite(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, k.conn.(*net.TCPConn).CloseWrite())
 	k.want("+OK", "$1", "1", ":1", "$1", "1")
 	if b, err := io.ReadAll(k.in); len(b) > 0 || err != nil {
 		t.Errorf("then %q, %v", b, err)
@@ -33,7 +33,7 @@ func TestClientThatSendsAndCloses(t *testing.T) {
 		}
 		k.conn.Close()
 	}
-	waitFor(t, func() bool { return s.Stats().Opened == clients && s.connCount() == 0 })
+	require.Eventually(t, "all connections to close", func() bool { return s.Stats().Opened == clients && s.connCount() == 0 })
 
 	k := dial(t, s)
 	k.send("DBSIZE\r\n")

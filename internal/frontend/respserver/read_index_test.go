@@ -10,6 +10,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // startGated starts a server whose ReadIndex rounds the test confirms.
@@ -217,9 +218,8 @@ func TestEveryReplyWaits(t *testing.T) {
 			case yes := <-rounds: // a command of several steps may need several
 				yes()
 			case err := <-replied:
-				if waiting = false; err != nil {
-					t.Fatal(err)
-				}
+				waiting = false
+				require.NoError(t, err)
 			}
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // The shares of any number of connections stay within the limit, and the last connection still gets one.
@@ -59,7 +61,7 @@ func startHogs(t *testing.T, s *Server, clients, n, size int) {
 		_ = hog.conn.(*net.TCPConn).SetReadBuffer(4 << 10) // otherwise the kernel buffers several MiB
 		hog.send(strings.Repeat("GET k\r\n", n))
 	}
-	waitFor(t, func() bool { return s.commandCount() > int64(clients) && areBlocked(s, clients) })
+	require.Eventually(t, "blocked clients", func() bool { return s.commandCount() > int64(clients) && areBlocked(s, clients) })
 }
 
 // areBlocked reports whether at least the given number of connections are blocked on unread replies.
@@ -123,7 +125,7 @@ func TestClientsThatDoNotReadAreDisconnected(t *testing.T) {
 	if s.connCount() != clients+1 {
 		t.Fatal("cut off too early")
 	}
-	waitFor(t, func() bool { // the kernel may still transfer some bytes
+	require.Eventually(t, "the stall check", func() bool { // the kernel may still transfer some bytes
 		now += second
 		s.closeStalled(now)
 		return !s.replies.underPressure()
@@ -147,9 +149,9 @@ func TestReplyHardLimit(t *testing.T) {
 	nonReader := dial(t, s)
 	_ = nonReader.conn.(*net.TCPConn).SetReadBuffer(4 << 10) // otherwise its kernel keeps accepting data
 	nonReader.send("GET k\r\n")
-	waitFor(t, func() bool { return areBlocked(s, 1) })
+	require.Eventually(t, "a blocked client", func() bool { return areBlocked(s, 1) })
 	now := monoMillis() - second
-	waitFor(t, func() bool { // until a check finds no progress since the previous one
+	require.Eventually(t, "a stalled client", func() bool { // until a check finds no progress since the previous one
 		now++
 		s.closeStalled(now)
 		for _, c := range s.connections() {

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // testClient sends raw commands and reads reply lines.
@@ -23,9 +25,7 @@ type testClient struct {
 func dial(t testing.TB, s *Server) *testClient {
 	t.Helper()
 	conn, err := net.Dial("tcp", s.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return newTestClient(t, conn)
 }
 
@@ -165,9 +165,9 @@ func TestSlowReaders(t *testing.T) {
 			k.send(strings.Repeat("GET k\r\n", 8))
 			if c.wait > 0 {
 				conn := s.connections()[0]
-				waitFor(t, func() bool { return conn.out.Pending() > 0 })
+				require.Eventually(t, "unsent replies", func() bool { return conn.out.Pending() > 0 })
 				now := monoMillis()
-				waitFor(t, func() bool { // the kernel may still transfer some bytes
+				require.Eventually(t, "the stall check", func() bool { // the kernel may still transfer some bytes
 					now += c.wait.Milliseconds()
 					s.closeStalled(now)
 					return conn.aborted.Load()
@@ -175,21 +175,6 @@ func TestSlowReaders(t *testing.T) {
 			}
 			wantClosed(t, events, c.reason)
 		})
-	}
-}
-
-// waitFor polls until ok returns true.
-func waitFor(t *testing.T, ok func() bool) {
-	t.Helper()
-	deadline := time.After(2 * time.Minute) // only a failing test gets this far
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for !ok() {
-		select {
-		case <-deadline:
-			t.Fatal("timed out waiting for the condition")
-		case <-tick.C:
-		}
 	}
 }
 
@@ -205,7 +190,7 @@ func TestIdleClients(t *testing.T) {
 		}
 	}
 	ends := func(wait time.Duration, reason string) {
-		waitFor(t, func() bool { checkAfter(wait); return s.connCount() == 0 })
+		require.Eventually(t, "the disconnection", func() bool { checkAfter(wait); return s.connCount() == 0 })
 		wantClosed(t, events, reason)
 	}
 	k := dial(t, s)
@@ -216,7 +201,7 @@ func TestIdleClients(t *testing.T) {
 	k.send("SET a 1\r\n") // the reply takes a simulated 40 s
 	<-e.arrived
 	c := s.connections()[0]
-	waitFor(t, func() bool { checkAfter(40 * time.Second); return c.servedAt > 0 || s.connCount() == 0 })
+	require.Eventually(t, "progress or a disconnection", func() bool { checkAfter(40 * time.Second); return c.servedAt > 0 || s.connCount() == 0 })
 	e.release()
 	k.want("+OK")
 	checkAfter(45 * time.Second)
@@ -246,9 +231,7 @@ func TestBudgetOfRequestBytes(t *testing.T) {
 		}()
 	}
 	for range clients {
-		if err := <-done; err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, <-done)
 	}
 	for _, k := range all {
 		k.want("+OK")
@@ -348,9 +331,9 @@ func TestPausedWhileCommandsWait(t *testing.T) {
 	const n = 20_000
 	text := strings.Repeat("SET k "+strings.Repeat("v", 1000)+"\r\n", n)
 	go func() { _, _ = io.WriteString(k.conn, text) }()
-	waitFor(t, func() bool { return s.connCount() == 1 })
+	require.Eventually(t, "the connection", func() bool { return s.connCount() == 1 })
 	c := s.connections()[0]
-	waitFor(t, func() bool { return len(e.arrived) >= c.server.cfg.Limits.MaxPending && c.waiting.Load() })
+	require.Eventually(t, "a full pipeline", func() bool { return len(e.arrived) >= c.server.cfg.Limits.MaxPending && c.waiting.Load() })
 	c.mu.Lock()
 	held := c.mu.session.State().InputBytes
 	c.mu.Unlock()
@@ -375,7 +358,7 @@ func TestPausedWhileRepliesAreUnread(t *testing.T) {
 		k.send("GET k\r\n")
 	}
 	c := s.connections()[0]
-	waitFor(t, func() bool { return c.out.Pending() > 0 && c.waiting.Load() })
+	require.Eventually(t, "a blocked client", func() bool { return c.out.Pending() > 0 && c.waiting.Load() })
 	if p := c.out.Pending(); p > 40<<20 {
 		t.Errorf("%d bytes of replies pile up", p)
 	}
@@ -396,7 +379,7 @@ func TestClientsThatVanish(t *testing.T) {
 		k.conn.Close()
 	}
 	e.release()
-	waitFor(t, func() bool { e.release(); return s.connCount() == 0 })
+	require.Eventually(t, "the disconnection", func() bool { e.release(); return s.connCount() == 0 })
 }
 
 // CONFIG SET applies the values that it accepts, and gives a reason for those that it can't apply. CONFIG

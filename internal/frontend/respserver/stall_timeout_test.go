@@ -5,6 +5,8 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 const second, minute = 1000, 60_000 // in milliseconds
@@ -19,7 +21,7 @@ func halfSent(t *testing.T, s *Server) {
 	t.Helper()
 	sent := set("k", 3<<20) + strings.Repeat("x", 1<<20)
 	dial(t, s).send(sent)
-	waitFor(t, func() bool { return s.connCount() == 1 && s.connections()[0].received.Load() == int64(len(sent)) })
+	require.Eventually(t, "the bytes to arrive", func() bool { return s.connCount() == 1 && s.connections()[0].received.Load() == int64(len(sent)) })
 }
 
 // A client has a minute to complete a command, but only a second once another client waits for the memory.
@@ -39,13 +41,13 @@ func TestIncompleteCommandsTimeOut(t *testing.T) {
 	}
 	k := dial(t, s)
 	k.send(set("a", 100_000) + strings.Repeat("a", 100_000) + "\r\n")
-	waitFor(t, s.requests.underPressure)
+	require.Eventually(t, "memory pressure", s.requests.underPressure)
 	s.closeStalled(now + minute - 1)
 	k.want("+OK")
 	wantClosed(t, events, reasonStalled+reasonPressure)
 
 	k.conn.Close()
-	waitFor(t, func() bool { return s.connCount() == 0 })
+	require.Eventually(t, "the disconnection", func() bool { return s.connCount() == 0 })
 	<-events
 	halfSent(t, s)
 	s.closeStalled(now + 2*minute)
@@ -131,7 +133,7 @@ func TestOpenTransactionUnderPressure(t *testing.T) {
 		for range commands {
 			k.want("+QUEUED")
 		}
-		waitFor(t, func() bool { return holder.out.Pending() == 0 })
+		require.Eventually(t, "the replies to be sent", func() bool { return holder.out.Pending() == 0 })
 		now += millis
 		s.closeStalled(now)
 		return !holder.aborted.Load()
@@ -141,7 +143,7 @@ func TestOpenTransactionUnderPressure(t *testing.T) {
 	}
 	other := dial(t, s)
 	other.send(set("a", 100_000) + strings.Repeat("a", 100_000) + "\r\n")
-	waitFor(t, s.requests.underPressure)
+	require.Eventually(t, "memory pressure", s.requests.underPressure)
 	for range 5 {
 		if !survives(100, second) { // the pace of a distant client that awaits each QUEUED
 			t.Fatal("disconnected while it sends its transaction")

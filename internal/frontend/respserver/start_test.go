@@ -9,15 +9,12 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func listenLoopback(t *testing.T) net.Listener {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
+	l := require.Listen(t)
 	return l
 }
 
@@ -66,14 +63,10 @@ func TestMaxClientsWithConcurrentAdmission(t *testing.T) {
 	<-e.stalled
 	l := listenLoopback(t)
 	conn, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	second := newTestClient(t, conn)
 	accepted, err := l.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	s.serveConn(accepted)
 	close(e.resume)
 	first.send("PING\r\n")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/frontend/topology"
 	"github.com/distributedstorage/ds/internal/sys/certs"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // rig is the Sentinel port of router 0, whose leader the test sets.
@@ -27,9 +28,7 @@ type rig struct {
 
 func newRig(t *testing.T, adjust func(*Config)) *rig {
 	s, err := Listen("127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(s.Close)
 	r := &rig{Server: s, t: t, changed: make(chan struct{}), asked: make(chan struct{}, 1)}
 	own := topology.Ports{Plain: 6379, TLS: 6390, Sentinel: 26379}
@@ -69,9 +68,7 @@ type testConn struct {
 
 func (r *rig) dial(with *tls.Config) *testConn {
 	conn, err := net.Dial("tcp", r.Addr().String())
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	require.NoError(r.t, err)
 	r.t.Cleanup(func() { conn.Close() })
 	_ = conn.SetDeadline(time.Now().Add(time.Minute))
 	if with != nil {
@@ -185,13 +182,9 @@ func TestTLSClientsGetTLSPorts(t *testing.T) {
 		t.Fatal(err)
 	}
 	server, err := certs.NewReloader(certs.Files{Cert: filepath.Join(dir, certs.CertFile), Key: filepath.Join(dir, certs.KeyFile)}, func(error) {})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	client, err := certs.Client(filepath.Join(dir, certs.CAFile), "", "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	client.ServerName = "a"
 	r := newRig(t, func(c *Config) { c.TLS = server.Config() })
 	r.elect(1)

@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write testdata/frames anew")
@@ -24,9 +26,7 @@ func TestFrames(t *testing.T) {
 		fmt.Fprintf(&b, "%s\n%s", typeNames[f.Type], dump(Append(nil, &f)))
 	}
 	if *rewrite {
-		if err := os.WriteFile(path, []byte(b.String()), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(path, []byte(b.String()), 0o644))
 	}
 	if want, err := os.ReadFile(path); err != nil || string(want) != b.String() {
 		t.Errorf("%s has (%v)\n%s\nthe code writes\n%s", path, err, want, b.String())

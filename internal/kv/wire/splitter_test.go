@@ -7,6 +7,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/test/allocs"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // largeApply returns an Apply frame with an n-byte value, and a Chunker for it.
@@ -62,15 +63,11 @@ func TestFramesInChunksInterleave(t *testing.T) {
 			stream = Append(stream, &Frame{Type: Probe, RequestID: small, Seq: frames})
 		}
 		got, err := split(stream, piece)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		var order []uint64
 		for _, b := range got {
 			var f Frame
-			if err := Decode(b, &f); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, Decode(b, &f))
 			order = append(order, f.RequestID)
 			want := &first
 			switch f.RequestID {
@@ -179,9 +176,7 @@ func FuzzSplitter(f *testing.F) {
 		for c.Remaining() > 0 {
 			seq++
 			frame, _, err := s.Next(c.AppendNext(nil, seq))
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			if (len(frame) > 0) != (c.Remaining() == 0) {
 				t.Fatalf("a frame of %d bytes with %d left", len(frame), c.Remaining())
 			}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/test/allocs"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestRoundTrip(t *testing.T) {
@@ -184,9 +185,7 @@ func BenchmarkWire(b *testing.B) {
 		b.ReportAllocs()
 		var got Frame
 		for b.Loop() {
-			if err := Decode(buf, &got); err != nil {
-				b.Fatal(err)
-			}
+			require.NoError(b, Decode(buf, &got))
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // runDeployScript runs a shell script in a directory with a copy of deploy. Commands in its bin directory
@@ -15,9 +16,7 @@ import (
 func runDeployScript(t *testing.T, script string) string {
 	t.Helper()
 	deploy, err := filepath.Abs("../../../deploy")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	const prologue = `cp -r "$0" .; mkdir bin; PATH=$PWD/bin:$PATH
 		fake() { printf '#!/bin/sh\n%s\n' "$2" >"bin/$1"; chmod +x "bin/$1"; }
 	`

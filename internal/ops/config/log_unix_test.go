@@ -9,14 +9,14 @@ import (
 	"testing"
 
 	"go.uber.org/zap"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // A stalled log reader must not block logging, and output resumes when the reader does.
 func TestStalledLogReader(t *testing.T) {
 	r, w, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer r.Close()
 	was := os.Stderr
 	os.Stderr = w

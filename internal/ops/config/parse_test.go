@@ -17,6 +17,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func router(t *testing.T, args ...string) (Router, error) {
@@ -30,9 +31,7 @@ func router(t *testing.T, args ...string) (Router, error) {
 
 func TestRouterDefaults(t *testing.T) {
 	r, err := router(t)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	want := step.DefaultConfig()
 	want.Geometry, want.TableBudget = placement.New(3, 1, 16), memoryLimit()/4
 	want.MaxValue = min(memoryLimit()/32, 32<<20)
@@ -131,9 +130,7 @@ func TestEmptyVariableMeansDefault(t *testing.T) {
 
 func TestInvalidSettings(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(file, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, nil, 0o600))
 	cases := []struct {
 		name string
 		args []string

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 var write = flag.Bool("write", false, "regenerate docs/settings.md and the variables in the Compose files")
@@ -35,13 +37,9 @@ func checkGenerated(t *testing.T, name string, generate func(old string) string)
 	t.Helper()
 	path := "../../../" + name
 	old, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if text := generate(string(old)); *write {
-		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
 	} else if text != string(old) {
 		t.Errorf("%s does not match the settings: run go test ./internal/ops/config -write", name)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // smallDisk is an in-memory disk of limited size, shared with simulated other processes.
@@ -257,9 +258,7 @@ func TestOpenWithoutFreeSpace(t *testing.T) {
 	var s script
 	s.write(t, j, 1, strings.Repeat("v", 500_000))
 	closeNow(t, j)
-	if err := d.Remove("j/ballast"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, d.Remove("j/ballast"))
 	d.fillExcept(0)
 	for free := int64(100 << 10); ; free += 100 << 10 {
 		d.taken -= 100 << 10 // free space gradually
@@ -288,9 +287,7 @@ func TestOpenReclaimsFlushedWALs(t *testing.T) {
 		s.send(j)
 		until(i + 1)
 		if i == rows/2 {
-			if err := j.db.Flush(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, j.db.Flush())
 		}
 	}
 	d := newSmallDisk(64 << 20)
@@ -344,9 +341,7 @@ func TestCrashWhileRemovingObsoleteFiles(t *testing.T) {
 		s.send(j)
 		until(i + 1)
 		if i == 50 {
-			if err := j.db.Flush(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, j.db.Flush())
 		}
 	}
 	d := newSmallDisk(64 << 20)
@@ -357,9 +352,7 @@ func TestCrashWhileRemovingObsoleteFiles(t *testing.T) {
 	if _, err := v.spaceToOpen(); err != nil {
 		t.Fatal(err)
 	}
-	if err := hostfs.SyncDir(mem, "j"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, hostfs.SyncDir(mem, "j"))
 	after := openMem(t, mem.CrashClone(percent(0)))
 	if got := len(strings.Fields(contents(t, after))); got != 100 {
 		t.Errorf("%d of 100 rows are there", got)
@@ -385,9 +378,7 @@ func TestDiskWithoutABallast(t *testing.T) {
 // Removing a file restores a borrowed spare file before other processes can take the inode.
 func TestRemoveRestoresSpareFiles(t *testing.T) {
 	d := newSmallDisk(16 << 20)
-	if err := d.MkdirAll("j", 0o755); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, d.MkdirAll("j", 0o755))
 	r, _ := newBallastFS(d, "j", minMemTable)
 	r.refill()
 	for i := range 2 * spareFiles {

@@ -7,6 +7,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // A failed call blocks forever, as do all later mutating calls.
@@ -25,9 +27,7 @@ func TestFenceLetsNothingThrough(t *testing.T) {
 	f := newFence(below, func(err error) { failed <- err })
 	file := createWithContent(t, f, "file")
 	dir, err := f.OpenDir("")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	armed.Store(true)
 	returned := make(chan string, 20)
 	go func() { file.Sync(); returned <- "the sync that failed" }()
@@ -78,9 +78,7 @@ func TestFenceIsIdleAfterTheLastCall(t *testing.T) {
 	}))
 	f := newFence(below, func(error) {})
 	file, err := f.Create("file", vfs.WriteCategoryUnspecified)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	go file.Sync()
 	<-entered
 	failed := make(chan struct{})
@@ -104,9 +102,7 @@ func TestFenceHoldsReads(t *testing.T) {
 		createWithContent(t, f, name)
 	}
 	file, err := f.Open("a")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if _, err := file.ReadAt(make([]byte, 3), 1); err != nil {
 		t.Fatal(err)
 	}
@@ -136,9 +132,7 @@ func TestFenceHoldsReads(t *testing.T) {
 func createWithContent(t *testing.T, fs vfs.FS, name string) vfs.File {
 	t.Helper()
 	file, err := fs.Create(name, vfs.WriteCategoryUnspecified)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if _, err := file.Write([]byte("content")); err != nil {
 		t.Fatal(err)
 	}

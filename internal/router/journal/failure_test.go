@@ -9,6 +9,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"go.uber.org/goleak"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 var errGone = errors.New("the disk is gone")
@@ -103,9 +105,7 @@ func TestReopenedIsOnTheDisk(t *testing.T) {
 		t.Fatalf("before reopening, a power loss leaves %q: the test proves nothing", got)
 	}
 	again, err := j.Reopen()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if got := contents(t, again); got != "a=reported b=unsynced" {
 		t.Fatalf("reopened, the rows are %q", got)
 	}
@@ -140,9 +140,7 @@ func TestReopenWaitsForTheDisk(t *testing.T) {
 	}
 	armed.Store(false)
 	again, err := j.Reopen()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	closeNow(t, again)
 }
 
@@ -160,9 +158,7 @@ func TestReopeningsAreBounded(t *testing.T) {
 			}
 			return
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		armed.Store(true)
 		if _, err := again.NextEpoch(); err == nil {
 			t.Fatal("the epoch was raised on a broken disk")
@@ -183,9 +179,7 @@ func TestReopenWaitsForHangingCalls(t *testing.T) {
 	wantError(t, err, ErrDiskHung.Error())
 	close(j.fence.mu.idle)
 	again, err := j.Reopen()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	closeNow(t, again)
 }
 
@@ -197,9 +191,7 @@ func TestDismantled(t *testing.T) {
 	armed.Store(false)
 	<-j.fence.idle()
 	again, err := j.Reopen()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	j.Dismantle()
 	if got := contents(t, again); got != "a=reported b=unsynced" {
 		t.Errorf("the rows are %q", got)

@@ -8,6 +8,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/rows"
 	routers "github.com/distributedstorage/ds/internal/router/raftcore"
 	"github.com/distributedstorage/ds/internal/sys/diskformat"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func wantFormat(t *testing.T, fs vfs.FS, f diskformat.Format) {
@@ -45,9 +46,7 @@ func TestFollowerRaisesFormatWithFirstCollection(t *testing.T) {
 		batch := j.db.NewBatch()
 		defer batch.Close()
 		_ = batch.Set(append([]byte{corePrefix}, key...), value, nil)
-		if err := j.Write(&routers.Write{Applied: []routers.Applied{{Step: routers.SplitStep(batch.Repr(), 3)}}}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, j.Write(&routers.Write{Applied: []routers.Applied{{Step: routers.SplitStep(batch.Repr(), 3)}}}))
 	}
 	apply([]byte("value"), rows.CollectionsKey)
 	wantFormat(t, fs, groupFormat)

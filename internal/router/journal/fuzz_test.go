@@ -13,6 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/store/storetest"
 	"github.com/distributedstorage/ds/internal/test/allocs"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // go test -fuzz FuzzDamagedJournal -fuzztime 60s ./internal/router/journal
@@ -45,9 +46,7 @@ func fuzzJournal(f *testing.F) *vfs.MemFS {
 		if err == nil {
 			err = j.Close()
 		}
-		if err != nil {
-			f.Fatal(err)
-		}
+		require.NoError(f, err)
 	}
 	return fs
 }
@@ -57,9 +56,7 @@ func fuzzJournal(f *testing.F) *vfs.MemFS {
 func FuzzDamagedJournal(f *testing.F) {
 	base := fuzzJournal(f)
 	files, err := base.List("j")
-	if err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, err)
 	sort.Strings(files)
 	for file := range files {
 		f.Add(uint8(file), uint16(60000), []byte{})  // removed
@@ -77,9 +74,7 @@ func FuzzDamagedJournal(f *testing.F) {
 		if _, err := vfs.Clone(base, fs, "j", "j"); err != nil {
 			t.Fatal(err)
 		}
-		if err := storetest.Damage(fs, "j/"+files[int(file)%len(files)], int(at), with); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, storetest.Damage(fs, "j/"+files[int(file)%len(files)], int(at), with))
 		var j *Journal
 		var err error
 		if cost := allocs.Of(func() { j, err = Open("j", Options{Geometry: testGeometry, FS: fs}) }); cost > maxOpenAlloc {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestOnlyAnAdoptionResetsTheGeometryOfAnUnusedVolume(t *testing.T) {
@@ -23,14 +24,10 @@ func TestOnlyAnAdoptionResetsTheGeometryOfAnUnusedVolume(t *testing.T) {
 	} {
 		fs := vfs.NewMem()
 		j := openMem(t, fs)
-		if err := j.db.Set(append([]byte{corePrefix}, c.row...), nil, pebble.Sync); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, j.db.Set(append([]byte{corePrefix}, c.row...), nil, pebble.Sync))
 		closeNow(t, j)
 		j, err := Open("j", Options{FS: fs, Geometry: other, Adopt: c.adopt})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if got := j.Identity().Geometry; got != c.want {
 			t.Errorf("row %q, adopt %v: %v, want %v", c.row, c.adopt, got, c.want)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/sys/diskformat"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 var testGeometry = placement.New(3, 1, 16)
@@ -26,17 +27,13 @@ func openWith(t *testing.T, o Options) *Journal {
 	t.Helper()
 	o.Geometry = testGeometry
 	j, err := Open("j", o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return j
 }
 
 func closeNow(t *testing.T, j *Journal) {
 	t.Helper()
-	if err := j.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, j.Close())
 }
 
 // script builds effects as the core does.
@@ -100,9 +97,7 @@ func contents(t testing.TB, j *Journal) string {
 		fmt.Fprintf(&b, "%s=%s ", key, value)
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return strings.TrimSpace(b.String())
 }
 
@@ -231,9 +226,7 @@ func TestDamagedIdentityIsRefused(t *testing.T) {
 	bad := Identity{Format: singleFormat}
 	row := bad.append(nil)
 	row[5] ^= 1
-	if err := j.db.Set(identityKey, row, pebble.Sync); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, j.db.Set(identityKey, row, pebble.Sync))
 	closeNow(t, j)
 	_, err := Open("j", Options{Geometry: testGeometry, FS: fs})
 	wantError(t, err, "identity is corrupt", "restore the router's data directory")
@@ -248,9 +241,7 @@ func TestUnsupportedFormatIsNamed(t *testing.T) {
 		j := openMem(t, fs)
 		id := j.identity.append(nil)
 		id[0] = byte(number)
-		if err := j.db.Set(identityKey, id, pebble.Sync); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, j.db.Set(identityKey, id, pebble.Sync))
 		closeNow(t, j)
 		_, err := Open("j", Options{Geometry: testGeometry, FS: fs})
 		wantError(t, err, want)
@@ -260,9 +251,7 @@ func TestUnsupportedFormatIsNamed(t *testing.T) {
 // Release 0.1.0 left its own files in a server's volume, which the server then refused.
 func TestServersVolumeIsLeftAlone(t *testing.T) {
 	fs := vfs.NewMem()
-	if err := errors.Join(fs.MkdirAll("j", 0o755), diskformat.Server.WriteMarker(fs, "j", diskformat.Server.Newest())); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(fs.MkdirAll("j", 0o755), diskformat.Server.WriteMarker(fs, "j", diskformat.Server.Newest())))
 	_, err := Open("j", Options{Geometry: testGeometry, FS: fs})
 	wantError(t, err, "the volume of a server", "mount this router's own volume")
 	if names, err := fs.List("j"); err != nil || len(names) != 2 { // format, LOCK
@@ -273,12 +262,8 @@ func TestServersVolumeIsLeftAlone(t *testing.T) {
 func TestRowsWithoutIdentityAreRefused(t *testing.T) {
 	fs := vfs.NewMem()
 	j := openMem(t, fs)
-	if err := j.db.Delete(identityKey, pebble.Sync); err != nil {
-		t.Fatal(err)
-	}
-	if err := j.db.Set([]byte{corePrefix, 'x'}, nil, pebble.Sync); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, j.db.Delete(identityKey, pebble.Sync))
+	require.NoError(t, j.db.Set([]byte{corePrefix, 'x'}, nil, pebble.Sync))
 	closeNow(t, j)
 	_, err := Open("j", Options{Geometry: testGeometry, FS: fs})
 	wantError(t, err, "rows and no identity")
@@ -287,15 +272,12 @@ func TestRowsWithoutIdentityAreRefused(t *testing.T) {
 func TestOnTheRealFileSystem(t *testing.T) {
 	dir := t.TempDir() + "/made/here"
 	j, err := Open(dir, Options{Geometry: testGeometry})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	_, err = Open(dir, Options{Geometry: testGeometry})
 	wantError(t, err, "can't be locked")
 	closeNow(t, j)
-	if j, err = Open(dir, Options{Geometry: testGeometry}); err != nil {
-		t.Fatal(err)
-	}
+	j, err = Open(dir, Options{Geometry: testGeometry})
+	require.NoError(t, err)
 	closeNow(t, j)
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	routers "github.com/distributedstorage/ds/internal/router/raftcore"
 	"github.com/distributedstorage/ds/internal/test/allocs"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // shared adds a row whose value is passed by reference.
@@ -91,9 +92,7 @@ func largeRows(t *testing.T, fs vfs.FS, value []byte) (n int) {
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return n
 }
 
@@ -140,9 +139,7 @@ func TestCrashWithinLargeLogWrite(t *testing.T) {
 	})
 	j := openWith(t, Options{FS: errorfs.Wrap(mem, injector), MemTable: minMemTable, Group: true})
 	armed.Store(true)
-	if err := j.Write(&routers.Write{Save: save}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, j.Write(&routers.Write{Save: save}))
 	crashes <- mem.CrashClone(percent(0))
 	closeNow(t, j)
 	close(crashes)

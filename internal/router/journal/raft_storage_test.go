@@ -11,6 +11,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	routers "github.com/distributedstorage/ds/internal/router/raftcore"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // raftGroup is three raft members without cores, each with its own disk. Messages have no delay.
@@ -49,7 +50,7 @@ func (x *raftGroup) start(n int) {
 	x.random += 2
 	x.rows[n] = openWith(x.t, Options{FS: x.disks[n], Group: true})
 	stored, err := x.rows[n].Join(n, x.random)
-	x.must(err)
+	require.NoError(x.t, err)
 	x.members[n] = routers.New(routers.Config{LogBytes: 8000, CacheBytes: 1}, stored)
 	for o, other := range x.members {
 		if o != n && other != nil {
@@ -66,7 +67,7 @@ func (x *raftGroup) kill(n int) {
 	}
 	x.drop(n, func(envelope) bool { return true })
 	after := x.disks[n].CrashClone(vfs.CrashCloneCfg{})
-	x.must(x.rows[n].Close())
+	require.NoError(x.t, x.rows[n].Close())
 	x.disks[n], x.members[n], x.leads[n] = after, nil, 0
 	for o := range x.members {
 		x.drop(o, func(p envelope) bool { return p.in.From == n })
@@ -77,17 +78,10 @@ func (x *raftGroup) kill(n int) {
 func (x *raftGroup) drop(n int, which func(envelope) bool) {
 	x.inbox[n] = slices.DeleteFunc(x.inbox[n], func(p envelope) bool {
 		if which(p) && p.rows != nil {
-			x.must(p.rows.Close())
+			require.NoError(x.t, p.rows.Close())
 		}
 		return which(p)
 	})
-}
-
-func (x *raftGroup) must(err error) {
-	x.t.Helper()
-	if err != nil {
-		x.t.Fatal(err)
-	}
 }
 
 func (x *raftGroup) step(n int, p envelope) {
@@ -106,7 +100,7 @@ func (x *raftGroup) stage(n int, p *envelope) {
 	x.snapshots++
 	p.in.N = uint64(x.snapshots)
 	valid, at := p.rows.First(), routers.PositionOf(p.in.Message.GetSnapshot())
-	x.must(x.rows[n].StageSnapshot(p.in.N, &at, func() (key, value []byte, err error) {
+	require.NoError(x.t, x.rows[n].StageSnapshot(p.in.N, &at, func() (key, value []byte, err error) {
 		if !valid {
 			return nil, nil, p.rows.Error()
 		}
@@ -114,7 +108,7 @@ func (x *raftGroup) stage(n int, p *envelope) {
 		valid = p.rows.Next()
 		return key, value, nil
 	}))
-	x.must(p.rows.Close())
+	require.NoError(x.t, p.rows.Close())
 }
 
 // applyEffects executes the effects, and returns the resulting inputs.
@@ -125,14 +119,14 @@ func (x *raftGroup) applyEffects(n int, e *routers.Effects) []routers.Input {
 	}
 	x.send(n, e.Messages)
 	if e.Leads != 0 {
-		x.must(j.RecordLeadership(e.Leads))
+		require.NoError(x.t, j.RecordLeadership(e.Leads))
 		x.leads[n] = e.Leads
 	}
 	x.synced = max(x.synced, e.Synced)
 	if e.Write == nil {
 		return nil
 	}
-	x.must(j.Write(e.Write))
+	require.NoError(x.t, j.Write(e.Write))
 	x.send(n, e.Write.Snapshots)
 	return []routers.Input{{Kind: routers.InWritten}}
 }
@@ -144,14 +138,14 @@ func (x *raftGroup) send(n int, messages []*pb.Message) {
 			continue
 		}
 		entries, found, err := x.rows[n].LoadEntries(msg.GetEntries())
-		if x.must(err); !found {
+		if require.NoError(x.t, err); !found {
 			x.t.Fatalf("member %d lacks entries after %d", n, msg.GetIndex())
 		}
 		msg.Entries = entries
 		p := envelope{in: routers.Input{Kind: routers.InMessage, From: n, Message: msg}}
 		if msg.GetType() == pb.MsgSnap {
 			p.rows, err = x.rows[n].OpenSnapshot()
-			x.must(err)
+			require.NoError(x.t, err)
 		}
 		x.inbox[to] = append(x.inbox[to], p)
 	}
@@ -187,10 +181,10 @@ func (x *raftGroup) write(key, value string) {
 	x.t.Helper()
 	lead := x.leader()
 	batch := x.rows[lead].db.NewBatch()
-	x.must(batch.Set(append([]byte{corePrefix}, key...), []byte(value), nil))
+	require.NoError(x.t, batch.Set(append([]byte{corePrefix}, key...), []byte(value), nil))
 	x.random++
 	x.step(lead, envelope{in: routers.Input{Kind: routers.InPropose, Epoch: x.leads[lead], N: x.random, Step: routers.SplitStep(batch.Repr(), 40)}})
-	x.must(batch.Close())
+	require.NoError(x.t, batch.Close())
 	for range 3 {
 		x.leader()
 	}
@@ -204,7 +198,7 @@ func (x *raftGroup) checkReplicas(count int) {
 	x.t.Helper()
 	for n, j := range x.rows {
 		got := 0
-		x.must(j.Load(func(key, value []byte) error {
+		require.NoError(x.t, j.Load(func(key, value []byte) error {
 			if got++; string(value) != "value of "+string(key) {
 				return errors.New("another value")
 			}
@@ -293,16 +287,16 @@ func TestLeaveGroup(t *testing.T) {
 	wantError(t, err, "another router was the leader")
 	for _, o := range []Options{{Alone: true}, {}} {
 		j, err := open(last, o)
-		x.must(err)
+		require.NoError(x.t, err)
 		rows := 0
-		x.must(j.Load(func(_, _ []byte) error { rows++; return nil }))
+		require.NoError(x.t, j.Load(func(_, _ []byte) error { rows++; return nil }))
 		if next, err := j.NextEpoch(); rows != 2 || next <= epoch || err != nil {
 			t.Errorf("there are %d rows, and epoch %d follows %d, %v", rows, next, epoch, err)
 		}
 		closeNow(t, j)
 	}
 	j, err := open(follower, Options{Alone: true, Adopt: true})
-	x.must(err)
+	require.NoError(x.t, err)
 	closeNow(t, j)
 }
 
@@ -331,17 +325,11 @@ func TestRangeDeletionsDoNotOverlap(t *testing.T) {
 	const appends, perCut = 1000, 100
 	for index := uint64(1); index <= appends; index++ {
 		save := routers.Save{Entries: []*pb.Entry{{Index: &index}}, Cut: index / perCut * perCut}
-		if err := j.Write(&routers.Write{Save: save}); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, j.Write(&routers.Write{Save: save}))
 	}
-	if err := j.db.Flush(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, j.db.Flush())
 	levels, err := j.db.SSTables(pebble.WithProperties())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if n := slices.Concat(levels...)[0].Properties.NumRangeDeletions; n != appends/perCut {
 		t.Errorf("%d range deletions for %d compactions", n, appends/perCut)
 	}

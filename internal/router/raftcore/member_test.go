@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func newGroup(t *testing.T) *world {
@@ -355,9 +357,7 @@ func electsTwoLeaders(t *testing.T, forgets bool) bool {
 	}
 	w.disconnect(0, 2)
 	w.settle()
-	if err := w.members[0].node.Campaign(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, w.members[0].node.Campaign())
 	w.step(0)
 	for range 2 { // the pre-vote, then the vote; the response to the vote is held back
 		w.deliver(1)

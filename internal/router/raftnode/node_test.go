@@ -20,12 +20,10 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/router/journal"
 	"github.com/distributedstorage/ds/internal/router/raftcore"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-// waitTimeout bounds each wait for an expected event. Only a failing test reaches it.
-const waitTimeout = 30 * time.Second
 
 // stubRouter implements Core and only records the calls.
 type stubRouter struct {
@@ -84,17 +82,16 @@ type testGroup struct {
 func newTestGroup(t *testing.T) *testGroup {
 	x := &testGroup{t: t}
 	for n := range x.hosts {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		x.must(err)
+		l := require.Listen(x.t)
 		x.addresses[n] = l.Addr().String()
-		x.must(l.Close())
+		require.NoError(x.t, l.Close())
 		x.hosts[n] = &stubRouter{fs: vfs.NewMem()}
 	}
 	var err error
 	x.batchDB, err = pebble.Open("", &pebble.Options{FS: vfs.NewMem(), Logger: quietLogger{}})
-	x.must(err)
+	require.NoError(x.t, err)
 	t.Cleanup(func() {
-		x.must(x.batchDB.Close())
+		require.NoError(x.t, x.batchDB.Close())
 		for n := range x.hosts {
 			x.stop(n)
 		}
@@ -102,23 +99,16 @@ func newTestGroup(t *testing.T) *testGroup {
 	return x
 }
 
-func (x *testGroup) must(err error) {
-	x.t.Helper()
-	if err != nil {
-		x.t.Fatal(err)
-	}
-}
-
 func (x *testGroup) start(n int) {
 	h := x.hosts[n]
 	l, err := net.Listen("tcp", x.addresses[n])
-	x.must(err)
+	require.NoError(x.t, err)
 	h.journal, err = journal.Open("j", journal.Options{Group: true, Geometry: placement.New(3, 1, 16), FS: h.fs})
-	x.must(err)
+	require.NoError(x.t, err)
 	h.Member, err = New(Config{
 		Number: n, Addresses: x.addresses, Listener: listener{l, &x.plaintext, new(atomic.Int32)}, Secret: []byte("known to all routers"), Encrypt: x.encrypt, Journal: h.journal, LogBytes: 1000, Log: zaptest.NewLogger(x.t), Core: h,
 	}, rand.Uint64())
-	x.must(err)
+	require.NoError(x.t, err)
 	h.Run()
 }
 
@@ -156,26 +146,15 @@ func (h *sniffingConn) Read(b []byte) (int, error) {
 func (x *testGroup) stop(n int) {
 	if h := x.hosts[n]; h.Member != nil {
 		h.TurnOff()
-		x.must(h.journal.Close())
+		require.NoError(x.t, h.journal.Close())
 		h.Member = nil
 		h.StopLeading()
 	}
 }
 
-func (x *testGroup) await(description string, holds func() bool) {
-	x.t.Helper()
-	poll := time.NewTicker(time.Millisecond)
-	defer poll.Stop()
-	for end := time.Now().Add(waitTimeout); !holds(); <-poll.C {
-		if time.Now().After(end) {
-			x.t.Fatalf("timed out waiting for: %s", description)
-		}
-	}
-}
-
 func (x *testGroup) leader() (lead *stubRouter) {
 	x.t.Helper()
-	x.await("a leader", func() bool {
+	require.Eventually(x.t, "a leader", func() bool {
 		for _, h := range x.hosts {
 			if epoch := h.epoch(); epoch != 0 && (lead == nil || epoch > lead.epoch()) {
 				lead = h
@@ -201,7 +180,7 @@ func (x *testGroup) commit(step []byte) {
 		epoch := lead.epoch()
 		lead.Propose(epoch, x.n, step)
 		lead.ReadIndex(epoch, x.n)
-		x.await("a commit", func() bool {
+		require.Eventually(x.t, "a commit", func() bool {
 			done = lead.get(func() uint64 { return min(lead.mu.synced, lead.mu.round) }) == x.n
 			return done || epoch == 0 || lead.epoch() != epoch
 		})
@@ -211,18 +190,18 @@ func (x *testGroup) commit(step []byte) {
 // encodeStep returns a step that sets one row.
 func (x *testGroup) encodeStep(key string) []byte {
 	batch := x.batchDB.NewBatch()
-	x.must(batch.Set(append([]byte{1}, key...), []byte("value"), nil))
+	require.NoError(x.t, batch.Set(append([]byte{1}, key...), []byte("value"), nil))
 	step := bytes.Clone(batch.Repr())
-	x.must(batch.Close())
+	require.NoError(x.t, batch.Close())
 	return step
 }
 
 func (x *testGroup) awaitRows(count int) {
 	x.t.Helper()
 	for n, h := range x.hosts {
-		x.await(fmt.Sprintf("%d rows on member %d", count, n), func() bool {
+		require.Eventually(x.t, fmt.Sprintf("%d rows on member %d", count, n), func() bool {
 			rows := 0
-			x.must(h.journal.Load(func(_, _ []byte) error { rows++; return nil }))
+			require.NoError(x.t, h.journal.Load(func(_, _ []byte) error { rows++; return nil }))
 			return rows == count
 		})
 	}
@@ -274,8 +253,7 @@ func TestEitherEndDials(t *testing.T) {
 	x := newTestGroup(t)
 	x.start(0)
 	x.start(1)
-	stale, err := net.Listen("tcp", "127.0.0.1:0") // accepts nothing
-	x.must(err)
+	stale := require.Listen(x.t) // accepts nothing
 	defer stale.Close()
 	x.addresses[0], x.addresses[1] = stale.Addr().String(), stale.Addr().String()
 	x.start(2)
@@ -295,16 +273,16 @@ func TestLargeSnapshotUnderWrites(t *testing.T) {
 	for first := 0; first < rows; first += rowsPerStep {
 		batch := x.batchDB.NewBatch()
 		for i := range rowsPerStep {
-			x.must(batch.Set(fmt.Appendf([]byte{1}, "row %d", first+i), make([]byte, 200), nil))
+			require.NoError(x.t, batch.Set(fmt.Appendf([]byte{1}, "row %d", first+i), make([]byte, 200), nil))
 		}
 		x.commit(bytes.Clone(batch.Repr()))
-		x.must(batch.Close())
+		require.NoError(x.t, batch.Close())
 	}
 	wiped := (slices.Index(x.hosts[:], x.leader()) + 1) % raftcore.Members
 	x.stop(wiped)
 	x.hosts[wiped].fs = vfs.NewMem()
 	x.start(wiped)
-	x.await("the empty volume has its vote", func() bool {
+	require.Eventually(x.t, "the empty volume has its vote", func() bool {
 		x.write("busy")
 		return x.hosts[wiped].View().IsVoter
 	})

@@ -7,6 +7,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // noopStore is a store that does no work, so that only this package is measured.
@@ -44,9 +45,7 @@ func benchPeer(tb testing.TB, f wire.Frame) (*peer, [][]byte, *noopStore) {
 	store := &noopStore{Store: memstore.New(), value: make([]byte, 100), lsn: 100}
 	p := &peer{t: tb, replica: replica.New(replica.Config{Number: number}, store)}
 	p.begin()
-	if err := p.welcome(welcome()); err != nil {
-		tb.Fatal(err)
-	}
+	require.NoError(tb, p.welcome(welcome()))
 	for range batchSize {
 		p.send(f)
 	}

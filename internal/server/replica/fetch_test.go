@@ -10,6 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // coldStore is a store that must fetch every value from disk.
@@ -32,9 +33,7 @@ func admittedBy(t testing.TB, s replica.Store) *peer {
 		p.store = s.(*memstore.Store)
 	}
 	p.begin()
-	if err := p.welcome(welcome()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, p.welcome(welcome()))
 	p.sync()
 	return p
 }

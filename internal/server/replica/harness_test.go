@@ -10,6 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 var (
@@ -58,9 +59,7 @@ func (p *peer) welcome(w *wire.Session) error {
 // admitted returns a peer whose handshake is done.
 func admitted(t testing.TB) *peer {
 	p := newPeer(t, memstore.New())
-	if err := p.welcome(welcome()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, p.welcome(welcome()))
 	p.sync()
 	return p
 }
@@ -110,9 +109,8 @@ func (p *peer) sync() string { return p.syncTo(p.store.LSN()) }
 
 func (p *peer) syncTo(lsn replica.LSN) string {
 	var err error
-	if p.durable, err = p.store.SyncTo(lsn); err != nil {
-		p.t.Fatal(err)
-	}
+	p.durable, err = p.store.SyncTo(lsn)
+	require.NoError(p.t, err)
 	return p.release()
 }
 
@@ -136,9 +134,7 @@ func (p *peer) decode(b []byte) (all []wire.Frame) {
 		p.seen++
 		b = b[len(frame):]
 		var f wire.Frame
-		if err := wire.Decode(frame, &f); err != nil {
-			p.t.Fatal(err)
-		}
+		require.NoError(p.t, wire.Decode(frame, &f))
 		all = append(all, f)
 	}
 	return all

@@ -7,6 +7,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/digest"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // fixedOutcomeStore is a store whose Apply always reports the given outcome.
@@ -39,9 +40,7 @@ func TestBrokenStoreStopsTheProcess(t *testing.T) {
 			p := admitted(t)
 			p.replica = replica.New(replica.Config{Number: number}, &fixedOutcomeStore{Store: p.store, outcome: o})
 			p.begin()
-			if err := p.welcome(welcome()); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, p.welcome(welcome()))
 			frames := p.send(set(keyA, 5, "")).frames()
 			mustPanic(t, name, func() { _, _ = p.session.Handle(frames, 0, &p.out) })
 		})
@@ -81,9 +80,7 @@ func TestDigestsAreSampled(t *testing.T) {
 	}
 	p.replica = replica.New(replica.Config{Number: number}, &badDigestStore{Store: p.store, part: part})
 	p.begin()
-	if err := p.welcome(welcome()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, p.welcome(welcome()))
 	mustPanic(t, "a digest that is not that of the records", func() {
 		for range kv.Partitions {
 			compare()

@@ -9,6 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestHelloDescribesVolume(t *testing.T) {
@@ -35,9 +36,7 @@ func TestReadyWaitsForDurableSession(t *testing.T) {
 	p := newPeer(t, memstore.New())
 	w := welcome()
 	w.Flushes = wire.AppendFlush(nil, 2, kv.Version{Seq: 9})
-	if err := p.welcome(w); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, p.welcome(w))
 	expect(t, "before the sync", p.release(), "")
 	expect(t, "after it", p.sync(), "ready 101 rack-1")
 	after := p.store.Crash()
@@ -55,9 +54,7 @@ func TestZoneIsSentSinceProtocol7(t *testing.T) {
 	p := newPeer(t, memstore.New())
 	w := welcome()
 	w.Protocol = wire.PlacesProtocol - 1
-	if err := p.welcome(w); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, p.welcome(w))
 	expect(t, "protocol 6", p.sync(), "ready 100")
 }
 
@@ -138,9 +135,7 @@ func TestHandshakeOutOfOrder(t *testing.T) {
 	if _, err := p.session.HandleWelcome(frame, &p.out); !errors.As(err, &broken) {
 		t.Errorf("a heartbeat instead of a welcome: %v", err)
 	}
-	if err := p.welcome(welcome()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, p.welcome(welcome()))
 	if err := p.welcome(welcome()); !errors.As(err, &broken) {
 		t.Errorf("a second welcome: %v", err)
 	}
@@ -172,9 +167,7 @@ func TestNewSessionHasEmptyQueues(t *testing.T) {
 	p := admitted(t)
 	expect(t, "the response waits", p.send(set(keyA, 5, "x")).handle(), "")
 	p.begin()
-	if err := p.welcome(welcome()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, p.welcome(welcome()))
 	expect(t, "the new session", p.sync(), "ready 101 rack-1")
 }
 

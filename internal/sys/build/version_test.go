@@ -5,6 +5,8 @@ import (
 	"runtime/debug"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestFromInfo(t *testing.T) {
@@ -29,9 +31,7 @@ func TestFromInfo(t *testing.T) {
 // The changelog's first heading is this release, or "Unreleased" for a -dev version.
 func TestChangelogAgrees(t *testing.T) {
 	text, err := os.ReadFile("../../../CHANGELOG.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	_, rest, _ := strings.Cut(string(text), "\n## ")
 	heading, _, _ := strings.Cut(rest, "\n")
 	want := Release

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // Invalid files are rejected at startup. On a reload, the old certificate stays in use and the error is
@@ -38,9 +40,7 @@ func TestInvalidFiles(t *testing.T) {
 		t.Fatal(k.NotAfter(), err)
 	}
 	before := k.currentConfig()
-	if err := os.WriteFile(good.Cert, []byte("half of a"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(good.Cert, []byte("half of a"), 0o600))
 	for range 2 {
 		k.mu.checkedAt = time.Time{}
 		if k.currentConfig() != before {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func makeFiles(t *testing.T) Files {
@@ -22,9 +24,7 @@ func makeFiles(t *testing.T) Files {
 func TestExpiryIsReportedWhileRunning(t *testing.T) {
 	warnings := 0
 	k, err := NewReloader(makeFiles(t), func(error) { warnings++ })
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	end := k.NotAfter()
 	stopped := make(chan struct{})
 	close(stopped)
@@ -51,9 +51,8 @@ func TestByteOrderMarksAndEncryptedKey(t *testing.T) {
 	f := makeFiles(t)
 	rewrite := func(path, from, to string) {
 		text, err := os.ReadFile(path)
-		if err = errors.Join(err, os.WriteFile(path, bytes.ReplaceAll(text, []byte(from), []byte(to)), 0o600)); err != nil {
-			t.Fatal(err)
-		}
+		err = errors.Join(err, os.WriteFile(path, bytes.ReplaceAll(text, []byte(from), []byte(to)), 0o600))
+		require.NoError(t, err)
 	}
 	for _, path := range []string{f.Cert, f.Key, f.CA} {
 		rewrite(path, "-----BEGIN", "\ufeffBag Attributes\n\ufeff-----BEGIN")
@@ -88,16 +87,13 @@ func TestGenerateNeverReplacesCA(t *testing.T) {
 func TestRejectedFilesAreReadAgain(t *testing.T) {
 	f, warnings := makeFiles(t), 0
 	k, err := NewReloader(f, func(error) { warnings++ })
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	old := k.currentConfig()
 	key, err := os.ReadFile(f.Key)
 	for _, text := range [][]byte{make([]byte, len(key)), make([]byte, len(key)), key} {
 		at := time.Unix(1, 0)
-		if err = errors.Join(err, os.WriteFile(f.Key, text, 0o600), os.Chtimes(f.Key, at, at)); err != nil {
-			t.Fatal(err)
-		}
+		err = errors.Join(err, os.WriteFile(f.Key, text, 0o600), os.Chtimes(f.Key, at, at))
+		require.NoError(t, err)
 		k.mu.checkedAt = time.Time{}
 		if loaded := k.currentConfig() != old; loaded != bytes.Equal(text, key) || warnings != 1 {
 			t.Errorf("loaded: %t, with %d warnings", loaded, warnings)

@@ -8,14 +8,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestRenewalWaitsUntilItIsValid(t *testing.T) {
 	f, warnings := makeFiles(t), 0
 	k, err := NewReloader(f, func(error) { warnings++ })
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	old := k.currentConfig()
 	if _, err := Generate(filepath.Dir(f.Cert), []string{"localhost", "renewed.example.com"}); err != nil {
 		t.Fatal(err)
@@ -32,15 +32,11 @@ func TestExpiredIssuerIsAWarning(t *testing.T) {
 	dir := t.TempDir()
 	expired := filepath.Join(dir, "expired.pem")
 	ca := &x509.Certificate{NotAfter: time.Now().Add(-time.Minute), IsCA: true, BasicConstraintsValid: true}
-	if err := issue(ca, nil, expired, filepath.Join(dir, "key")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, issue(ca, nil, expired, filepath.Join(dir, "key")))
 	appendExpired := func(path string) {
 		old, err1 := os.ReadFile(path)
 		more, err2 := os.ReadFile(expired)
-		if err := errors.Join(err1, err2, os.WriteFile(path, append(old, more...), 0o600)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(err1, err2, os.WriteFile(path, append(old, more...), 0o600)))
 	}
 	chain, clients, bundle := makeFiles(t), makeFiles(t), makeFiles(t)
 	appendExpired(chain.Cert)

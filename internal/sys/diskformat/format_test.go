@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/distributedstorage/ds/internal/sys/build"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func newVolume(t *testing.T, content string) vfs.FS {
@@ -18,9 +19,7 @@ func newVolume(t *testing.T, content string) vfs.FS {
 	if err == nil && content != "" {
 		err = write(fs, "v/"+markerName, content)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return fs
 }
 
@@ -51,9 +50,7 @@ func TestCheck(t *testing.T) {
 func TestWriteMarker(t *testing.T) {
 	fs := newVolume(t, "")
 	for range 2 {
-		if err := errors.Join(Router.WriteMarker(fs, "v", Router.Formats[0]), Router.Check(fs, "v")); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, errors.Join(Router.WriteMarker(fs, "v", Router.Formats[0]), Router.Check(fs, "v")))
 	}
 	if err := Server.Check(fs, "v"); err == nil {
 		t.Error("a server accepts a router's volume")

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // faultyFS is a file system whose calls return the queued errors first.
@@ -60,13 +62,9 @@ func TestInterruptedCalls(t *testing.T) {
 	o := &faultyFS{FS: vfs.NewMem(), size: 1}
 	s := fileSystem{o}
 	f, err := s.Create("file", vfs.WriteCategoryUnspecified)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	dir, err := s.OpenDir("")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for name, call := range map[string]func() error{
 		"Preallocate":  func() error { return f.Preallocate(0, 1) },
 		"Sync":         f.Sync,
@@ -98,9 +96,7 @@ func TestMissingFileSystemFeatures(t *testing.T) {
 		t.Errorf("a disk without a size has %+v", u)
 	}
 	dir, err := s.OpenDir("")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	o.errs = []error{syscall.EINVAL}
 	if err := dir.Sync(); err != nil {
 		t.Errorf("a directory that can't be synced: %v", err)
@@ -120,9 +116,7 @@ func TestMissingFileSystemFeatures(t *testing.T) {
 func TestHost(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "file")
 	f, err := FS.Create(name, vfs.WriteCategoryUnspecified)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if f.Fd() == vfs.InvalidFd {
 		t.Error("no descriptor to map it by")
 	}

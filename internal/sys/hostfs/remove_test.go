@@ -6,18 +6,16 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestRemoveGradually(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "large")
 	f, err := os.Create(name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer f.Close()
-	if err := errors.Join(f.Truncate(5*removeStepBytes+1), RemoveGradually(FS, name)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(f.Truncate(5*removeStepBytes+1), RemoveGradually(FS, name)))
 	// The open descriptor shows how much was left for the last step.
 	if info, err := f.Stat(); err != nil || info.Size() > removeStepBytes {
 		t.Errorf("the file was not truncated: %+v, %v", info, err)

@@ -10,14 +10,14 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf16"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func write(t *testing.T, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	return path
 }
 
@@ -79,9 +79,7 @@ func TestPasswordAfterSharedSecret(t *testing.T) {
 
 func TestReplaceKeepsSymbolicLink(t *testing.T) {
 	target, link := write(t, "old"), filepath.Join(t.TempDir(), "link")
-	if err := errors.Join(os.Symlink(target, link), Replace(link, "new")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(os.Symlink(target, link), Replace(link, "new")))
 	if got, err := Read(target); got != "new" {
 		t.Errorf("the target has %q, %v", got, err)
 	}
@@ -94,9 +92,7 @@ func TestLoadOrCreate(t *testing.T) {
 		t.Errorf("no file is %v", err)
 	}
 	nowhere := filepath.Join(t.TempDir(), "nowhere")
-	if err := os.Symlink("gone", nowhere); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Symlink("gone", nowhere))
 	if _, err := LoadOrCreate(filepath.Join(nowhere, "secret")); err == nil || !strings.Contains(err.Error(), line) {
 		t.Errorf("where no file can be: %v", err)
 	}
@@ -129,12 +125,8 @@ func TestLoadOrCreate(t *testing.T) {
 func TestCreateReplacesNothing(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "secret")
 	made, err := LoadOrCreate(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := create(path); err != nil { // as by a process that found no file earlier
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, create(path)) // as by a process that found no file earlier
 	if now, err := LoadOrCreate(path); err != nil || string(now) != string(made) {
 		t.Errorf("%q became %q: %v", made, now, err)
 	}

@@ -1,2 +1,2 @@
-// Package allocs measures heap allocation, for tests that feed malformed input to a parser.
+// Package allocs measures heap allocation, for tests that bound the use of memory.
 package allocs

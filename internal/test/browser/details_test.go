@@ -13,6 +13,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/ops"
 	"github.com/distributedstorage/ds/internal/ops/health"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // fixedReporter is a router whose report the test sets.
@@ -64,13 +65,9 @@ func TestPageDetails(t *testing.T) {
 	var router fixedReporter
 	router.report.Store(rollingUpgrade())
 	port := ops.New("127.0.0.1:0", &router, prometheus.NewRegistry())
-	if err := port.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, port.Start())
 	defer port.TurnOff(t.Context())
-	if err := chromedp.Run(ctx, log.Enable(), chromedp.Navigate("http://"+port.Addr()), awaitHeadline("Router 0 is down")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, chromedp.Run(ctx, log.Enable(), chromedp.Navigate("http://"+port.Addr()), awaitHeadline("Router 0 is down")))
 	expectTexts(t, ctx, map[string]string{
 		"#routers tbody tr:nth-child(1)": "Router 0 down router-0:7401 unknown unknown unknown",
 		"#routers tbody tr:nth-child(3)": "Router 2 follower router-2:7401 " + markup + " 0.3.0 3 days",
@@ -86,9 +83,7 @@ func TestPageDetails(t *testing.T) {
 	checkLayout(t, ctx, "details")
 
 	router.report.Store(&health.Report{Verdict: health.Verdict{Level: health.Failing, Say: "Clients get errors"}, Now: time.Now().UnixMilli()})
-	if err := chromedp.Run(ctx, awaitHeadline("Clients get errors")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, chromedp.Run(ctx, awaitHeadline("Clients get errors")))
 	expectTexts(t, ctx, map[string]string{
 		"#facts":    "Keys unknown Data unknown Last backup unknown Last scrub unknown",
 		"#commands": "–", "#legend": "1,024 unknown", "#servers tbody": "unknown",
@@ -100,9 +95,7 @@ func expectTexts(t *testing.T, ctx context.Context, want map[string]string) {
 	t.Helper()
 	for selector, text := range want {
 		var got string
-		if err := chromedp.Run(ctx, chromedp.Evaluate("document.querySelector('"+selector+"').innerText", &got)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, chromedp.Run(ctx, chromedp.Evaluate("document.querySelector('"+selector+"').innerText", &got)))
 		if !strings.Contains(strings.Join(strings.Fields(got), ""), strings.ReplaceAll(text, " ", "")) {
 			t.Errorf("%s shows %q, want %q", selector, got, text)
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/sys/build"
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 var shots = flag.String("shots", "", "directory for screenshots of the page")
@@ -59,17 +60,13 @@ func TestPage(t *testing.T) {
 	defer db.Close()
 	write := func() {
 		for i := range 2000 {
-			if err := db.Set(t.Context(), fmt.Sprint("<b>secret</b>", i), "secret", 0).Err(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, db.Set(t.Context(), fmt.Sprint("<b>secret</b>", i), "secret", 0).Err())
 			db.Get(t.Context(), fmt.Sprint("<b>secret</b>", i*9/8))
 		}
 	}
 	write()
 	c.AwaitConverged()
-	if err := chromedp.Run(ctx, log.Enable(), chromedp.Navigate("http://"+c.Router().OpsAddr()), awaitHeadline("All replicas are in sync")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, chromedp.Run(ctx, log.Enable(), chromedp.Navigate("http://"+c.Router().OpsAddr()), awaitHeadline("All replicas are in sync")))
 	expectTexts(t, ctx, map[string]string{
 		"#routers tbody": "Router 0 leader " + c.Addr() + " – " + build.Release,
 		"#servers tbody": "Server 2 in sync 127.0.0.1 – " + build.Release,
@@ -78,27 +75,19 @@ func TestPage(t *testing.T) {
 	checkLayout(t, ctx, "good")
 	c.KillServer(1)
 	write()
-	if err := chromedp.Run(ctx, awaitHeadline("Server 1 is down")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, chromedp.Run(ctx, awaitHeadline("Server 1 is down")))
 	expectTexts(t, ctx, map[string]string{"#servers tbody tr:nth-child(2)": "127.0.0.1" + strings.Repeat(" unknown", 7)})
 	checkLayout(t, ctx, "away")
 	c.KillServer(0, 2)
-	if err := chromedp.Run(ctx, awaitHeadline("Reads of 100 % of the keys fail")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, chromedp.Run(ctx, awaitHeadline("Reads of 100 % of the keys fail")))
 	expectTexts(t, ctx, map[string]string{"#facts": "Keys unknown Data unknown", "#legend": "1,024 unreadable"})
 	checkLayout(t, ctx, "failing")
 	for n := range 3 {
 		c.StartServer(n)
 	}
-	if err := chromedp.Run(ctx, awaitHeadline("All replicas are in sync")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, chromedp.Run(ctx, awaitHeadline("All replicas are in sync")))
 	c.StopRouter()
-	if err := chromedp.Run(ctx, awaitHeadline("The router is not responding")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, chromedp.Run(ctx, awaitHeadline("The router is not responding")))
 }
 
 // checkLayout checks that the page does not overflow, shows no keys or values, and that every link takes
@@ -115,9 +104,7 @@ func checkLayout(t *testing.T, ctx context.Context, name string) {
 				chromedp.Evaluate("[...document.links].filter(l => { l.focus(); return document.activeElement == l }).length", &links),
 				chromedp.Evaluate("document.activeElement.blur(); document.body.innerText", &text),
 				chromedp.FullScreenshot(&picture, 100))
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			if wide > int(width) || links != 4 || strings.Contains(text, "secret") || !strings.Contains(text, "Server 2") {
 				t.Errorf("%s at %d, %s: %d wide, %d links: %s", name, width, scheme, wide, links, text)
 			}

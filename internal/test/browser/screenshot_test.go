@@ -27,6 +27,7 @@ import (
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 var screenshot = flag.String("screenshot", "", "write the README's picture of the status page to this file")
@@ -43,42 +44,35 @@ func TestScreenshot(t *testing.T) {
 		t.Skip("make screenshot runs this")
 	}
 	ctx := startBrowser(t)
-	check(t, chromedp.Run(ctx, chromedp.EmulateViewport(1280, 800, chromedp.EmulateScale(1.5))))
+	require.NoError(t, chromedp.Run(ctx, chromedp.EmulateViewport(1280, 800, chromedp.EmulateScale(1.5))))
 	c := embedtest.Idle(t, embed.RouterConfig{Ops: "127.0.0.1:0", Heartbeat: 500 * time.Millisecond, SweepInterval: 5 * time.Second})
 	c.StartRouter()
 	var servers []*embed.ServerNode
 	for n := range 3 {
 		s := embed.Server(embed.ServerConfig{Router: c.Router().ServersAddr(), Number: n, Zone: fmt.Sprint("rack-", n+1), Data: c.Dir(n), MaxMemory: 256 << 20})
-		check(t, s.Start())
+		require.NoError(t, s.Start())
 		defer s.TurnOff()
 		servers = append(servers, s)
 	}
-	check(t, c.Router().AwaitInSync(ctx))
+	require.NoError(t, c.Router().AwaitInSync(ctx))
 	quiet := transfer.Options{Note: func(string) {}, Progress: func(int64, int64) {}}
 	_, err := transfer.Backup(ctx, transfer.Address{Host: c.Addr()}, filepath.Join(t.TempDir(), "backup.rdb"), quiet)
-	check(t, err)
+	require.NoError(t, err)
 	defer generateLoad(ctx, c.Addr())()
 	awaitHistory := func(seconds int) chromedp.Action {
 		return chromedp.Poll(fmt.Sprintf("past.length && past.at(-1).at - past[0].at >= %d", seconds*1000), nil, chromedp.WithPollingInterval(100*time.Millisecond), chromedp.WithPollingTimeout(time.Minute))
 	}
-	check(t, chromedp.Run(ctx, chromedp.Navigate("http://"+c.Router().OpsAddr()), awaitHistory(15)))
+	require.NoError(t, chromedp.Run(ctx, chromedp.Navigate("http://"+c.Router().OpsAddr()), awaitHistory(15)))
 	_, err = c.Client(0).StartScrub(ctx)
-	check(t, err)
-	check(t, chromedp.Run(ctx, awaitHistory(42)))
+	require.NoError(t, err)
+	require.NoError(t, chromedp.Run(ctx, awaitHistory(42)))
 	servers[1].TurnOff()
 	var picture []byte
-	check(t, chromedp.Run(ctx, awaitHeadline("Server 1 is down"), awaitHistory(56), chromedp.FullScreenshot(&picture, 100)))
+	require.NoError(t, chromedp.Run(ctx, awaitHeadline("Server 1 is down"), awaitHistory(56), chromedp.FullScreenshot(&picture, 100)))
 	if picture = reduceColors(t, picture); len(picture) > maxScreenshotBytes {
 		t.Fatalf("the picture has %d bytes, more than %d", len(picture), maxScreenshotBytes)
 	}
-	check(t, os.WriteFile(*screenshot, picture, 0o644))
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(*screenshot, picture, 0o644))
 }
 
 // generateLoad reads and writes keys at a slowly varying rate, until stop is called.
@@ -112,7 +106,7 @@ func generateLoad(ctx context.Context, addr string) (stop func()) {
 // reduceColors encodes a PNG again with its 256 most frequent colors, which makes it a third of the size.
 func reduceColors(t *testing.T, picture []byte) []byte {
 	full, err := png.Decode(bytes.NewReader(picture))
-	check(t, err)
+	require.NoError(t, err)
 	bounds, counts := full.Bounds(), map[color.Color]int{}
 	for y := range bounds.Dy() {
 		for x := range bounds.Dx() {
@@ -123,6 +117,6 @@ func reduceColors(t *testing.T, picture []byte) []byte {
 	reduced := image.NewPaletted(bounds, palette[:min(len(palette), 256)])
 	draw.Draw(reduced, bounds, full, image.Point{}, draw.Src)
 	var out bytes.Buffer
-	check(t, (&png.Encoder{CompressionLevel: png.BestCompression}).Encode(&out, reduced))
+	require.NoError(t, (&png.Encoder{CompressionLevel: png.BestCompression}).Encode(&out, reduced))
 	return out.Bytes()
 }

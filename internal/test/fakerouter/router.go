@@ -43,8 +43,7 @@ func StartProtected(t testing.TB, addr, password string) *Router {
 	}
 	r := &Router{listener: l, password: password}
 	r.mu.data, r.mu.scripts, r.mu.conns = map[int]map[string]string{}, map[string]any{}, map[net.Conn]bool{}
-	r.running.Add(1)
-	go r.accept()
+	r.running.Go(r.accept)
 	t.Cleanup(r.Stop)
 	return r
 }
@@ -94,7 +93,6 @@ func (r *Router) Stop() {
 }
 
 func (r *Router) accept() {
-	defer r.running.Done()
 	for {
 		conn, err := r.listener.Accept()
 		if err != nil {
@@ -105,15 +103,13 @@ func (r *Router) accept() {
 			_ = conn.Close()
 		} else {
 			r.mu.conns[conn] = true
-			r.running.Add(1)
-			go r.serve(conn)
+			r.running.Go(func() { r.serve(conn) })
 		}
 		r.mu.Unlock()
 	}
 }
 
 func (r *Router) serve(conn net.Conn) {
-	defer r.running.Done()
 	defer func() {
 		_ = conn.Close()
 		r.mu.Lock()

@@ -8,6 +8,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 const testTimeout = 20 * time.Second
@@ -46,9 +48,7 @@ func TestAuthenticateLeavesFirstFrame(t *testing.T) {
 		_, written := far.Write([]byte("hello"))
 		done <- errors.Join(err, written)
 	}()
-	if err := errors.Join(Authenticate(near, Router, nil, testTimeout), <-done); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(Authenticate(near, Router, nil, testTimeout), <-done))
 	got := make([]byte, 5)
 	if _, err := io.ReadFull(near, got); err != nil || string(got) != "hello" {
 		t.Errorf("%q, %v", got, err)

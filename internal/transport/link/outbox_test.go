@@ -10,26 +10,21 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// tcpPair returns the two ends of a loopback connection.
+// tcpPair returns the two ends of a loopback connection, on which a write does not wait for the reader.
 func tcpPair(t testing.TB) (near, far net.Conn) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := require.Listen(t)
 	defer l.Close()
-	near, err = net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	near, err := net.Dial("tcp", l.Addr().String())
+	require.NoError(t, err)
 	far, err = l.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { near.Close(); far.Close() })
 	return near, far
 }
@@ -53,9 +48,7 @@ func TestOutboxKeepsOrder(t *testing.T) {
 		o := NewOutbox(near, func(err error) { t.Error(err) })
 		var all sync.WaitGroup
 		for w := range writers {
-			all.Add(1)
-			go func() {
-				defer all.Done()
+			all.Go(func() {
 				rec := make([]byte, size)
 				for i := range records {
 					binary.LittleEndian.PutUint32(rec, uint32(w))
@@ -63,7 +56,7 @@ func TestOutboxKeepsOrder(t *testing.T) {
 					o.Append(rec)
 					o.Flush()
 				}
-			}()
+			})
 		}
 		var next [writers]uint32
 		rec := make([]byte, size)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestProcessInfoRoundTrip(t *testing.T) {
@@ -15,9 +16,7 @@ func TestProcessInfoRoundTrip(t *testing.T) {
 	want := ProcessInfo{Release: "1.2.3", Uptime: time.Hour}
 	frames = AddProcessInfo(wire.Append(frames, &wire.Frame{Type: wire.Goodbye, Seq: 3}), want)
 	ready, err := wire.Split(frames, 2)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if next, err := wire.Split(frames[len(ready):], 3); err != nil || FrameType(next) != wire.Goodbye {
 		t.Errorf("the next frame: %v", err)
 	}

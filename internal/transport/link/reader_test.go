@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // frames encodes Refuse frames with these texts, numbered from seq.
@@ -44,9 +45,7 @@ func texts(t *testing.T, batch [][]byte) (all []string) {
 	t.Helper()
 	for _, frame := range batch {
 		var f wire.Frame
-		if err := wire.Decode(frame, &f); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, wire.Decode(frame, &f))
 		all = append(all, string(f.Value))
 	}
 	return all

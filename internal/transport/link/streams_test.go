@@ -7,6 +7,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func appendLarge(o *Outbox, requestID uint64, n int) {
@@ -26,24 +27,18 @@ func (in *incoming) read(t *testing.T, n int) {
 	t.Helper()
 	b := make([]byte, n)
 	n, err := in.conn.Read(b)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	in.buf = append(in.buf, b[:n]...)
 	for {
 		f, n, err := in.split.Next(in.buf)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if n == 0 {
 			return
 		}
 		requestID := uint64(0)
 		if f != nil {
 			var frame wire.Frame
-			if err := wire.Decode(f, &frame); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, wire.Decode(f, &frame))
 			requestID = frame.RequestID
 		}
 		in.events, in.buf = append(in.events, requestID), in.buf[n:]

@@ -7,6 +7,8 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // encryptBoth runs Encrypt on both ends, and returns the server's and the router's error.
@@ -23,29 +25,12 @@ func encryptBoth(router, server net.Conn, theirs string) (errs [2]error) {
 	return errs
 }
 
-// bufferedPair returns both ends of a TCP connection, on which a write does not wait for the reader.
-func bufferedPair(t *testing.T) (a, b net.Conn) {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	if a, err = net.Dial("tcp", l.Addr().String()); err != nil {
-		t.Fatal(err)
-	}
-	if b, err = l.Accept(); err != nil {
-		t.Fatal(err)
-	}
-	return a, b
-}
-
 func TestEncrypt(t *testing.T) {
-	a, b := bufferedPair(t)
+	a, b := tcpPair(t)
 	if errs := encryptBoth(a, b, "secret"); errs[0] != nil || errs[1] != nil {
 		t.Errorf("the same secret: %v", errs)
 	}
-	a, b = bufferedPair(t)
+	a, b = tcpPair(t)
 	if errs := encryptBoth(a, b, "other"); !errors.Is(errs[0], ErrSecret) {
 		t.Errorf("another secret: %v", errs)
 	}
@@ -53,12 +38,10 @@ func TestEncrypt(t *testing.T) {
 
 // A relay that holds one TLS connection to each end is detected.
 func TestManInTheMiddleIsDetected(t *testing.T) {
-	router, toRouter := bufferedPair(t)
-	server, toServer := bufferedPair(t)
+	router, toRouter := tcpPair(t)
+	server, toServer := tcpPair(t)
 	own, err := certificate()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	near := tls.Server(toServer, &tls.Config{Certificates: []tls.Certificate{own}})
 	far := tls.Client(toRouter, &tls.Config{InsecureSkipVerify: true})
 	ended := make(chan struct{}, 2)

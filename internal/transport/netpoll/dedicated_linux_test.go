@@ -11,6 +11,8 @@ import (
 	"runtime"
 	"testing"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // blockingPair returns a blockingConn and its peer.
@@ -18,23 +20,14 @@ func blockingPair(t *testing.T) (near net.Conn, far *net.TCPConn) {
 	t.Helper()
 	rawWaitLimit = 5 * time.Millisecond
 	t.Cleanup(func() { rawWaitLimit = 0 })
-	port, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	port := require.Listen(t)
 	defer port.Close()
 	conn, err := net.Dial("tcp", port.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	other, err := port.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	near, err = NewBlockingConn(conn.(*net.TCPConn))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		near.Close()
 		other.Close()
@@ -68,9 +61,7 @@ func TestBlockingConnCarriesBytes(t *testing.T) {
 	if _, err := io.ReadFull(near, got); err != nil || !bytes.Equal(got, sent) {
 		t.Fatalf("%v, equal: %v", err, bytes.Equal(got, sent))
 	}
-	if err := <-wrote; err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, <-wrote)
 	end := startRead(near)
 	far.Close()
 	if err := <-end; err != io.EOF {
@@ -94,9 +85,7 @@ func TestBlockingConnReadIsInterrupted(t *testing.T) {
 	if _, err := far.Write([]byte("x")); err != nil {
 		t.Fatal(err)
 	}
-	if err := <-got; err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, <-got)
 }
 
 func TestBlockingConnClose(t *testing.T) {

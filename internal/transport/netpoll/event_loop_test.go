@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -22,9 +23,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func run(t *testing.T, submit func([]step.Input)) *Loop {
 	t.Helper()
 	l, err := New()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var running sync.WaitGroup
 	running.Go(func() { l.Run(submit) })
 	t.Cleanup(func() {
@@ -40,22 +39,16 @@ var listen = sync.OnceValues(func() (net.Listener, error) { return net.Listen("t
 func connect(t *testing.T) (near, far *net.TCPConn) {
 	t.Helper()
 	port, err := listen()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	client, err := net.Dial("tcp", port.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { client.Close() })
 	server, err := port.Accept()
 	for err == nil && server.RemoteAddr().String() != client.LocalAddr().String() {
 		server.Close() // a stray connection, meant for an earlier user of this port
 		server, err = port.Accept()
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return server.(*net.TCPConn), client.(*net.TCPConn)
 }
 
@@ -64,9 +57,7 @@ func pair(t *testing.T, l *Loop) (*Socket, *net.TCPConn) {
 	t.Helper()
 	near, far := connect(t)
 	s, err := l.Register(near)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { s.Close() })
 	return s, far
 }
@@ -307,9 +298,7 @@ func TestWriteWaits(t *testing.T) {
 	if n, err := io.CopyN(io.Discard, far, size); err != nil {
 		t.Fatalf("%d bytes came: %v", n, err)
 	}
-	if err := <-wrote; err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, <-wrote)
 	go func() {
 		_, err := s.Write(make([]byte, size))
 		wrote <- err

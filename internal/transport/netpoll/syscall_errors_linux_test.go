@@ -13,15 +13,14 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // unwatchable returns a socket that epoll refuses to add, because it is already in the set.
 func unwatchable(t *testing.T, l *Loop) (*Socket, *net.TCPConn) {
 	t.Helper()
 	s, far := pair(t, l)
-	if err := unix.EpollCtl(l.epoll, unix.EPOLL_CTL_ADD, s.fd, &unix.EpollEvent{Fd: int32(s.fd)}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, unix.EpollCtl(l.epoll, unix.EPOLL_CTL_ADD, s.fd, &unix.EpollEvent{Fd: int32(s.fd)}))
 	return s, far
 }
 

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // certificate returns httptest's server certificate.
@@ -30,16 +31,10 @@ func tlsPair(t *testing.T, l *Loop, first string) (*Socket, *tls.Conn) {
 		sent <- err
 	}()
 	server := tls.Server(NewTLSTransport(near), &tls.Config{Certificates: []tls.Certificate{certificate()}})
-	if err := server.Handshake(); err != nil {
-		t.Fatal(err)
-	}
-	if err := <-sent; err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, server.Handshake())
+	require.NoError(t, <-sent)
 	s, err := l.Register(server)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { s.Close() })
 	return s, client
 }

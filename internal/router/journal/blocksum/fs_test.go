@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/distributedstorage/ds/internal/router/journal/blocksum"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // writeFile creates a file with one block.
@@ -22,9 +23,7 @@ func writeFile(t *testing.T, mem *vfs.MemFS, name string, b []byte) {
 	if err == nil {
 		err = f.Close()
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 }
 
 func blockOf(size int) []byte {
@@ -58,9 +57,7 @@ func TestReadAt(t *testing.T) {
 			mem := vfs.NewMem()
 			writeFile(t, mem, c.name, c.bytes)
 			f, err := blocksum.FS(mem).Open(c.name)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			got := make([]byte, len(c.bytes))
 			_, err = f.ReadAt(got, 0)
 			if c.damaged != errors.Is(err, pebble.ErrCorruption) || !c.damaged && (err != nil || !bytes.Equal(got, c.bytes)) {

@@ -1,7 +1,7 @@
 package keydir
 
 import (
-	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
@@ -15,6 +15,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/hashtable"
+	"github.com/distributedstorage/ds/internal/test/allocs"
 )
 
 // modelEntry is a key and its head in the reference model, which is a map sorted on demand.
@@ -27,15 +28,7 @@ type modelEntry struct {
 func (o modelEntry) hash() kv.Hash { return kv.HashKey(o.db, []byte(o.key)) }
 
 func compareEntries(a, b modelEntry) int {
-	switch x, y := a.hash(), b.hash(); {
-	case a.db != b.db:
-		return int(a.db) - int(b.db)
-	case x < y:
-		return -1
-	case x > y:
-		return 1
-	}
-	return bytes.Compare([]byte(a.key), []byte(b.key))
+	return cmp.Or(cmp.Compare(a.db, b.db), cmp.Compare(a.hash(), b.hash()), cmp.Compare(a.key, b.key))
 }
 
 // keysIn returns n keys of 8 to 72 bytes that hash to the partition.
@@ -150,24 +143,17 @@ func TestEmptyTablesAreRemoved(t *testing.T) {
 func TestSize(t *testing.T) {
 	const records = 400_000
 	var d Directory
-	before := heap()
+	before := allocs.Live()
 	for i := range records {
 		key := fmt.Appendf(nil, "key:%012d", i)
 		d.Put(0, kv.HashKey(0, key), key, kv.Head{Kind: kv.Live}, 1, Location{})
 	}
-	took := heap() - before
+	took := allocs.Live() - before
 	if reported := d.Size(); took > reported*11/10 || took < reported*8/10 {
 		t.Errorf("%d records of 16 bytes take %d bytes, Size reports %d", records, took, reported)
 	}
 	t.Logf("%d bytes a key", took/records)
 	runtime.KeepAlive(&d)
-}
-
-func heap() int64 {
-	runtime.GC()
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc)
 }
 
 // The memory of removed keys and their slots is reused.

@@ -7,6 +7,7 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
 	"github.com/distributedstorage/ds/internal/server/store/storetest"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 type volume struct {
@@ -17,9 +18,7 @@ type volume struct {
 func (v *volume) Open(t testing.TB) replica.Store {
 	t.Helper()
 	s, err := v.Volume.Open()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	v.open = s
 	return s
 }

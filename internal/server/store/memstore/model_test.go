@@ -6,6 +6,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func put(t *testing.T, s *Store, key, value string, version uint64) replica.LSN {
@@ -54,9 +55,7 @@ func TestCrashKeepsSyncedWrites(t *testing.T) {
 		t.Fatal(err)
 	}
 	old, err := backup.Open()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	if v, _ := get(old, "a"); v != "1" || old.Identity() != next.Identity() {
 		t.Errorf("the snapshot holds a = %q, identity %v", v, old.Identity())
 	}

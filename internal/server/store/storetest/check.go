@@ -2,6 +2,7 @@ package storetest
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"testing"
 
@@ -165,13 +166,5 @@ func cursorAfter(e *wire.Entry) kv.Cursor {
 // compareEntries orders entries by database, hash and key.
 func compareEntries(a, b *wire.Entry) int {
 	x, y := kv.HashKey(a.DB, a.Key), kv.HashKey(b.DB, b.Key)
-	switch {
-	case a.DB != b.DB:
-		return int(a.DB) - int(b.DB)
-	case x < y:
-		return -1
-	case x > y:
-		return 1
-	}
-	return bytes.Compare(a.Key, b.Key)
+	return cmp.Or(cmp.Compare(a.DB, b.DB), cmp.Compare(x, y), bytes.Compare(a.Key, b.Key))
 }

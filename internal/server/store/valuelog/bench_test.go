@@ -13,6 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 const batchSize = 64
@@ -20,9 +21,7 @@ const batchSize = 64
 func bench(b *testing.B) *valuelog.Store {
 	b.Helper()
 	s, err := valuelog.Open(b.TempDir(), valuelog.Options{})
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	b.Cleanup(func() {
 		if err := s.Close(); err != nil {
 			b.Error(err)
@@ -158,24 +157,17 @@ func BenchmarkStoreOpen(b *testing.B) {
 	const records = 200_000
 	dir := b.TempDir()
 	s, err := valuelog.Open(dir, valuelog.Options{})
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	newWriter(1024, records).run(b, s, records, false)
 	b.ResetTimer()
 	for n := 0; n < b.N; n += records {
-		if err := s.Close(); err != nil {
-			b.Fatal(err)
-		}
-		if s, err = valuelog.Open(dir, valuelog.Options{}); err != nil {
-			b.Fatal(err)
-		}
+		require.NoError(b, s.Close())
+		s, err = valuelog.Open(dir, valuelog.Options{})
+		require.NoError(b, err)
 	}
 	b.StopTimer()
 	if live, _ := s.Totals(); live != records {
 		b.Fatalf("%d records", live)
 	}
-	if err := s.Close(); err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, s.Close())
 }

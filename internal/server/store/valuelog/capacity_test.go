@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store"
 	"github.com/distributedstorage/ds/internal/server/store/keydir"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // smallDisk reports a size of 1 MiB and adjustable free space.
@@ -40,7 +40,7 @@ func TestFullDiskRefusesWrites(t *testing.T) {
 		t.Fatalf("outcome %d with half of the disk free", code)
 	}
 	disk.free.Store(40 << 10) // the reserve is 64 KiB
-	await(t, "low capacity", func() bool { return s.Capacity().Accepts == wire.CapacityLow && s.Capacity().Disk > 1000 })
+	require.Eventually(t, "low capacity", func() bool { return s.Capacity().Accepts == wire.CapacityLow && s.Capacity().Disk > 1000 })
 	for _, c := range []struct {
 		key, value string
 		want       wire.Outcome
@@ -50,7 +50,7 @@ func TestFullDiskRefusesWrites(t *testing.T) {
 		}
 	}
 	disk.free.Store(0)
-	await(t, "a full disk", func() bool { return s.Capacity().Disk > 1060 })
+	require.Eventually(t, "a full disk", func() bool { return s.Capacity().Disk > 1060 })
 	if code := try("a", deleted); code != wire.Applied {
 		t.Errorf("outcome %d of a delete on a full disk", code)
 	}
@@ -64,7 +64,7 @@ func TestFullDiskRefusesWrites(t *testing.T) {
 		t.Error(err)
 	}
 	disk.free.Store(1 << 19)
-	await(t, "free capacity", func() bool { return s.Capacity().Accepts == wire.CapacityAvailable })
+	require.Eventually(t, "free capacity", func() bool { return s.Capacity().Accepts == wire.CapacityAvailable })
 	if code := try("c", "value"); code != wire.Applied {
 		t.Errorf("outcome %d after space was freed", code)
 	}
@@ -100,9 +100,7 @@ func TestFullMemory(t *testing.T) {
 	const memory = 1 << 20
 	fs := vfs.NewMem()
 	s, err := valuelog.Open("volume", valuelog.Options{FS: fs, Memory: memory})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	try, n := newSetter(t, s), 0
 	fill := func(value string) (accepted int) {
 		for ; try(fmt.Sprintf("key%06d", n), value) == wire.Applied; n++ {
@@ -124,15 +122,12 @@ func TestFullMemory(t *testing.T) {
 			t.Errorf("overwriting with %q: outcome %d", value, code)
 		}
 	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 	if _, err = valuelog.Open("volume", valuelog.Options{FS: fs, Memory: memory / 2}); !errors.Is(err, store.ErrMemory) || !strings.Contains(err.Error(), "to 2 MiB") {
 		t.Errorf("opened with half of the memory: %v", err)
 	}
-	if s, err = valuelog.Open("volume", valuelog.Options{FS: fs, Memory: memory}); err != nil {
-		t.Fatal(err)
-	}
+	s, err = valuelog.Open("volume", valuelog.Options{FS: fs, Memory: memory})
+	require.NoError(t, err)
 	if s.Capacity().Accepts != wire.CapacityLow {
 		t.Error("new keys are accepted after a restart")
 	}
@@ -144,21 +139,5 @@ func TestFullMemory(t *testing.T) {
 	if s.Capacity().Accepts != wire.CapacityAvailable {
 		t.Errorf("%+v without 2000 of the keys", s.Capacity())
 	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func await(t *testing.T, name string, holds func() bool) {
-	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	deadline := time.After(time.Minute)
-	for !holds() {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatalf("timed out waiting for %s", name)
-		}
-	}
+	require.NoError(t, s.Close())
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // Tests of the disk space that a volume reserves for its next checkpoint.
@@ -39,16 +40,12 @@ func TestReserveKeepsCheckpoint(t *testing.T) {
 	for range 5 {
 		s.Capacity()
 	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 	s = open(t, fs)
 	if n, _ := s.Totals(); n != 2000 {
 		t.Errorf("%d of 2000 keys are there", n)
 	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 }
 
 // The last rename of a checkpoint is not synced, so recovery must find the reserved file under its previous
@@ -58,12 +55,8 @@ func TestReserveAfterPowerLoss(t *testing.T) {
 	d := newFullDisk(t, 2<<20)
 	for ; d.disk.free() > d.disk.size/10 && d.set(d.keys, 10) == wire.Applied; d.keys++ {
 	}
-	if err := d.store.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if err := d.disk.Rename("volume/heads.new", "volume/heads.old"); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, d.store.Close())
+	require.NoError(t, d.disk.Rename("volume/heads.new", "volume/heads.old"))
 	d.fillDisk()
 	d.open()
 	d.fillDisk()

@@ -12,6 +12,7 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
 	"github.com/distributedstorage/ds/internal/server/store/storetest"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // volume is a directory on an in-memory file system.
@@ -25,9 +26,7 @@ func (v *volume) Open(t testing.TB) replica.Store {
 	o := small
 	o.FS, o.Synchronous = v.fs, !v.async
 	s, err := valuelog.Open("volume", o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return s
 }
 
@@ -77,9 +76,7 @@ func TestConcurrentMaintenance(t *testing.T) {
 	storetest.Check(t, s)
 	close(done)
 	committer.Wait()
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 }
 
 // modelVolume is a volume of the reference model.
@@ -88,9 +85,7 @@ type modelVolume struct{ *memstore.Volume }
 func (v modelVolume) Open(t testing.TB) replica.Store {
 	t.Helper()
 	s, err := v.Volume.Open()
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return s
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/memstore"
 	"github.com/distributedstorage/ds/internal/server/store/storetest"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // noCacheFS is a file system on which RWF_NOWAIT reads always fail, as on some real ones.
@@ -36,9 +37,7 @@ func TestDeferredReads(t *testing.T) {
 	t.Parallel()
 	for _, values := range []int64{-1, 256 << 10} {
 		s, err := valuelog.Open(t.TempDir(), valuelog.Options{FS: noCacheFS{vfs.Default}, SegmentSize: 16 << 10, Synchronous: true, CacheBytes: values})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		model, r := memstore.New(), rand.New(rand.NewPCG(5, 6))
 		type read struct {
 			key  []byte
@@ -76,9 +75,7 @@ func TestDeferredReads(t *testing.T) {
 		if deferred < 500 || retry < 500 {
 			t.Errorf("%d reads were deferred, %d values were read", deferred, retry)
 		}
-		if err := s.Close(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.Close())
 	}
 }
 
@@ -92,9 +89,7 @@ func TestWarmup(t *testing.T) {
 func testWarmup(t *testing.T, synchronous bool) {
 	dir, o := "volume", valuelog.Options{FS: noCacheFS{vfs.NewMem()}, SegmentSize: 16 << 10, Synchronous: true}
 	s, err := valuelog.Open(dir, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	const keys = 3000
 	for i := range keys * 2 {
 		w := live(fmt.Sprint(i%keys), noise(1+i%500, byte(i)), uint64(i+1))
@@ -103,16 +98,11 @@ func testWarmup(t *testing.T, synchronous bool) {
 		}
 	}
 	file, at := s.Locate(0, []byte("7"))
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if err := storetest.Damage(o.FS, file, int(at), []byte("rot")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
+	require.NoError(t, storetest.Damage(o.FS, file, int(at), []byte("rot")))
 	o.Synchronous = synchronous
-	if s, err = valuelog.Open(dir, o); err != nil {
-		t.Fatal(err)
-	}
+	s, err = valuelog.Open(dir, o)
+	require.NoError(t, err)
 	defer s.Close()
 	for synchronous && s.Maintain() != replica.NoMaintenance {
 	}
@@ -131,9 +121,7 @@ func testWarmup(t *testing.T, synchronous bool) {
 func TestTruncatedSegment(t *testing.T) {
 	dir := t.TempDir()
 	s, err := valuelog.Open(dir, valuelog.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer s.Close()
 	apply(t, s, live("a", make([]byte, 100), 1))
 	if _, _, _, status := s.Read(0, []byte("a"), nil); status != wire.StatusOK {
@@ -143,9 +131,7 @@ func TestTruncatedSegment(t *testing.T) {
 	if filepath.Dir(file) != dir {
 		t.Fatalf("the value is in %q", file)
 	}
-	if err := os.Truncate(file, 0); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Truncate(file, 0))
 	from := &replica.Fetch{}
 	if _, _, _, status := s.TryRead(0, []byte("a"), nil, from); status != replica.StatusDeferred {
 		t.Errorf("status %d before the disk was asked", status)
@@ -159,9 +145,7 @@ func TestTruncatedSegment(t *testing.T) {
 // Written values get cached even if more writes follow before FillCache is called.
 func TestWrittenValuesAreCached(t *testing.T) {
 	s, err := valuelog.Open(t.TempDir(), valuelog.Options{FS: noCacheFS{vfs.Default}, Synchronous: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer s.Close()
 	var small []replica.Write
 	for round := range 6 {

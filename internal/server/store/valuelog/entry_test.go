@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // Entries survive encoding and compression. The first version is encoded in full, and the second as a
@@ -17,9 +18,7 @@ func TestChunkRoundTrip(t *testing.T) {
 		both.add(&entry{op: opRecord, db: 3, key: []byte("ab"), head: h})
 	}
 	whole, err := decompressChunk(compressChunk(nil, both.buf))
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var e entry
 	list := decoder{rest: whole}
 	for _, want := range []kv.Head{head, next} {

@@ -21,6 +21,7 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store"
 	"github.com/distributedstorage/ds/internal/server/store/storetest"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/sim/crashfs"
 )
 
@@ -83,16 +84,12 @@ func TestDiskErrorIsFinal(t *testing.T) {
 			if _, _, _, status := s.Read(0, []byte("a"), nil); status != wire.StatusFailed {
 				t.Fatalf("Read: status %d", status)
 			}
-			if err := s.Close(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, s.Close())
 			retry := open(t, crashfs.Synced(mem))
 			if _, value, _, status := retry.Read(0, []byte("a"), nil); status != wire.StatusOK || string(value) != "synced" {
 				t.Fatalf("after reopening: %q, status %d", value, status)
 			}
-			if err := retry.Close(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, retry.Close())
 		})
 	}
 }
@@ -102,45 +99,32 @@ func TestLocked(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "volume")
 			s, err := valuelog.Open(dir, valuelog.Options{FS: fs})
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			if _, err := valuelog.Open(dir, valuelog.Options{FS: fs}); !errors.Is(err, store.ErrLocked) || !strings.Contains(err.Error(), dir) {
 				t.Errorf("the second Open: %v", err)
 			}
 			id := s.Identity()
-			if err := s.Close(); err != nil {
-				t.Fatal(err)
-			}
-			if s, err = valuelog.Open(dir, valuelog.Options{FS: fs}); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, s.Close())
+			s, err = valuelog.Open(dir, valuelog.Options{FS: fs})
+			require.NoError(t, err)
 			if s.Identity() != id {
 				t.Errorf("identity %+v, want %+v", s.Identity(), id)
 			}
-			if err := s.Close(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, s.Close())
 		})
 	}
 }
 
 func TestOpenErrors(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
-	if err := os.WriteFile(file, []byte("not a folder"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(file, []byte("not a folder"), 0o600))
 	if _, err := valuelog.Open(filepath.Join(file, "volume"), valuelog.Options{}); err == nil || !strings.Contains(err.Error(), "mount") {
 		t.Errorf("Open below a file: %v", err)
 	}
 	mem := vfs.NewMem()
 	db, err := pebble.Open("volume", &pebble.Options{FS: mem})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(db.Set([]byte("x"), nil, pebble.Sync), db.Close()); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, errors.Join(db.Set([]byte("x"), nil, pebble.Sync), db.Close()))
 	if _, err = valuelog.Open("volume", valuelog.Options{FS: mem}); err == nil || !strings.Contains(err.Error(), "before release 0.1.0") || !strings.Contains(err.Error(), "in sync (DS SERVERS), empty it") {
 		t.Errorf("Open of an older volume: %v", err)
 	}
@@ -163,9 +147,7 @@ func TestBitFlips(t *testing.T) {
 				t.Fatal(err)
 			}
 			apply(t, s, live("b", nil, 1))
-			if err := s.Close(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, s.Close())
 			flip(t, mem, c.pattern)
 			o := small
 			o.FS = mem
@@ -188,9 +170,7 @@ func TestBitFlips(t *testing.T) {
 			if _, got, _, status := s.Read(0, good.Key, nil); status != wire.StatusOK || !bytes.Equal(got, good.Value) || s.CorruptCount() != 0 {
 				t.Fatalf("after the repair: status %d, %d corrupt", status, s.CorruptCount())
 			}
-			if err := s.Close(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, s.Close())
 		})
 	}
 }
@@ -216,9 +196,7 @@ func TestTruncatedLog(t *testing.T) {
 		write("b", 1) // completes the checkpoint
 		left := crashfs.Synced(mem)
 		name, at := s.Locate(0, []byte("a"))
-		if err := crashfs.Replace(left, "volume", name, crashfs.Content(left, name)[:at]); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, crashfs.Replace(left, "volume", name, crashfs.Content(left, name)[:at]))
 		o := small
 		o.FS = left
 		cut, err := valuelog.Open("volume", o)
@@ -230,9 +208,7 @@ func TestTruncatedLog(t *testing.T) {
 		if h, _ := cut.Head(0, []byte("a")); cut.LSN() >= lsn && h.Version.Seq != newest {
 			t.Errorf("%d: apply sequence %d without the record of %d", i, cut.LSN(), lsn)
 		}
-		if err := cut.Close(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, cut.Close())
 	}
 }
 
@@ -240,16 +216,12 @@ func TestTruncatedLog(t *testing.T) {
 func flip(t *testing.T, mem *vfs.MemFS, pattern string) {
 	t.Helper()
 	names, err := mem.List("volume")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, name := range names {
 		name = mem.PathJoin("volume", name)
 		if data := crashfs.Content(mem, name); crashfs.IsLog(name) && bytes.Contains(data, []byte(pattern)) {
 			data[bytes.Index(data, []byte(pattern))+1] ^= 4
-			if err := crashfs.Replace(mem, "volume", name, data); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, crashfs.Replace(mem, "volume", name, data))
 			return
 		}
 	}
@@ -281,7 +253,7 @@ func TestCompactionOnFullDisk(t *testing.T) {
 			t.Fatal("the full disk accepts every write")
 		}
 	}
-	await(t, "capacity for deletes only", func() bool { return s.Capacity().Accepts == wire.CapacityLow })
+	require.Eventually(t, "capacity for deletes only", func() bool { return s.Capacity().Accepts == wire.CapacityLow })
 	if _, err := s.Flush(0, kv.Version{Seq: 1}); err != nil { // removes every other record
 		t.Fatal(err)
 	}
@@ -293,7 +265,5 @@ func TestCompactionOnFullDisk(t *testing.T) {
 		}
 	}
 	storetest.Check(t, s)
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 }

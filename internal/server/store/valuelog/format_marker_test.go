@@ -15,6 +15,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // readMarker returns the contents of the volume's format marker, or "" if there is none.
@@ -26,9 +27,7 @@ func readMarker(t *testing.T, fs vfs.FS) string {
 	}
 	defer f.Close()
 	text, err := io.ReadAll(f)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return string(text)
 }
 
@@ -49,9 +48,7 @@ func TestSetLayoutOnFullDisk(t *testing.T) {
 			}
 			disk.broken.Store(!c.hasMarker) // Open tolerates a full disk
 			s, err := valuelog.Open("volume", valuelog.Options{FS: errorfs.Wrap(mem, disk), Synchronous: true})
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			for range 10 { // fill the reserve of segments
 				s.Capacity()
 			}
@@ -62,9 +59,7 @@ func TestSetLayoutOnFullDisk(t *testing.T) {
 			if marker := readMarker(t, mem); strings.HasPrefix(marker, "server 2 ") != c.succeeds {
 				t.Errorf("the marker is %q", marker)
 			}
-			if err := s.Close(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, s.Close())
 			s = open(t, mem)
 			defer s.Close()
 			if (len(s.Layout()) > 0) != c.succeeds {
@@ -87,9 +82,7 @@ func TestFirstCollectionUpgradesMarker(t *testing.T) {
 			}
 		}
 		reopen := func() {
-			if err := s.Close(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, s.Close())
 			s = open(t, mem)
 		}
 		apply(t, s, live("string", []byte("x"), 1))
@@ -100,9 +93,7 @@ func TestFirstCollectionUpgradesMarker(t *testing.T) {
 			t.Fatal(err)
 		}
 		expect("server 3")
-		if err := mem.Remove("volume/format"); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, mem.Remove("volume/format"))
 		reopen()
 		expect("server 3")
 		s.Close()

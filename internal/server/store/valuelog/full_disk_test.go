@@ -14,6 +14,7 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/storetest"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // fullDisk is a test fixture: a store on a disk of limited size.
@@ -45,17 +46,13 @@ func (d *sharedDisk) store(t *testing.T, volume string) *fullDisk {
 func (d *fullDisk) open() {
 	d.Helper()
 	s, err := valuelog.Open(d.volume, valuelog.Options{FS: d.disk, Synchronous: true})
-	if err != nil {
-		d.Fatal(err)
-	}
+	require.NoError(d, err)
 	d.store = s
 }
 
 func (d *fullDisk) restart() {
 	d.Helper()
-	if err := d.store.Close(); err != nil {
-		d.Fatal(err)
-	}
+	require.NoError(d, d.store.Close())
 	d.open()
 }
 
@@ -84,7 +81,7 @@ func (d *fullDisk) fillDisk() { d.disk.others += d.disk.free() }
 // awaitCapacity waits until background maintenance alone has freed enough space for new records.
 func (d *fullDisk) awaitCapacity() {
 	d.Helper()
-	await(d.T, "freed space", func() bool {
+	require.Eventually(d.T, "freed space", func() bool {
 		for d.store.Maintain() != replica.NoMaintenance {
 		}
 		return d.store.Capacity().Accepts == wire.CapacityAvailable
@@ -132,7 +129,7 @@ func TestDroppedPartitionsEndTheWarning(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await(t, "a disk below 90 %", func() bool {
+	require.Eventually(t, "a disk below 90 %", func() bool {
 		for d.store.Maintain() != replica.NoMaintenance {
 		}
 		return d.store.Capacity().Disk < 900
@@ -156,7 +153,7 @@ func TestDeletesOnASharedDisk(t *testing.T) {
 	for _, d := range stores {
 		d.deleteKeys(5)
 	}
-	await(t, "capacity on all stores", func() bool {
+	require.Eventually(t, "capacity on all stores", func() bool {
 		for _, d := range stores {
 			for d.store.Maintain() != replica.NoMaintenance {
 			}
@@ -198,7 +195,7 @@ func TestDiskFilledByOthers(t *testing.T) {
 		d.set(d.keys, 1000)
 	}
 	d.fillDisk()
-	await(t, "low capacity", func() bool { return d.store.Capacity().Accepts == wire.CapacityLow })
+	require.Eventually(t, "low capacity", func() bool { return d.store.Capacity().Accepts == wire.CapacityLow })
 	for i := range 10 {
 		if code := d.set(i, 1000); code != wire.Applied {
 			t.Errorf("outcome %d of a record in the place of another", code)
@@ -236,9 +233,7 @@ func (v *lowSpaceVolume) Open(t testing.TB) replica.Store {
 	o := small
 	o.FS = lowSpaceFS{v.fs}
 	s, err := valuelog.Open("volume", o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return s
 }
 

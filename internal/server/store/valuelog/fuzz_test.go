@@ -12,6 +12,7 @@ import (
 	"github.com/distributedstorage/ds/internal/server/store/storetest"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
 	"github.com/distributedstorage/ds/internal/test/allocs"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // go test -fuzz FuzzDamagedVolume -fuzztime 60s ./internal/server/store/valuelog
@@ -29,18 +30,14 @@ func fuzzVolume(f *testing.F) *vfs.MemFS {
 	fs := vfs.NewMem()
 	for half := range 2 {
 		s, err := valuelog.Open("volume", valuelog.Options{FS: fs, SegmentSize: small.SegmentSize, Synchronous: true})
-		if err != nil {
-			f.Fatal(err)
-		}
+		require.NoError(f, err)
 		for i := half * fuzzKeys / 2; i < (half+1)*fuzzKeys/2; i++ {
 			apply(f, s, live(fmt.Sprint(i), fuzzValue(i), uint64(i+1)))
 		}
 		if _, err := s.Sync(); err != nil {
 			f.Fatal(err)
 		}
-		if err := s.Close(); err != nil {
-			f.Fatal(err)
-		}
+		require.NoError(f, s.Close())
 	}
 	return fs
 }
@@ -50,9 +47,7 @@ func fuzzVolume(f *testing.F) *vfs.MemFS {
 func FuzzDamagedVolume(f *testing.F) {
 	base := fuzzVolume(f)
 	files, err := base.List("volume")
-	if err != nil {
-		f.Fatal(err)
-	}
+	require.NoError(f, err)
 	sort.Strings(files)
 	for file := range files {
 		f.Add(uint8(file), uint16(9000), []byte{})   // removed
@@ -65,9 +60,7 @@ func FuzzDamagedVolume(f *testing.F) {
 		if _, err := vfs.Clone(base, fs, "volume", "volume"); err != nil {
 			t.Fatal(err)
 		}
-		if err := storetest.Damage(fs, "volume/"+files[int(file)%len(files)], int(at), with); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, storetest.Damage(fs, "volume/"+files[int(file)%len(files)], int(at), with))
 		var s *valuelog.Store
 		var err error
 		if cost := allocs.Of(func() {

@@ -15,6 +15,7 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/keydir"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 var costs = regexp.MustCompile(`A key takes (\d+) bytes of memory and (\d+) of disk`)
@@ -23,9 +24,7 @@ var costs = regexp.MustCompile(`A key takes (\d+) bytes of memory and (\d+) of d
 // against the real heap.
 func TestDocumentedKeyOverhead(t *testing.T) {
 	doc, err := os.ReadFile("../../../../docs/sizing.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	said := costs.FindSubmatch(doc)
 	if said == nil {
 		t.Fatalf("docs/sizing.md says nothing like %s", costs)
@@ -45,9 +44,7 @@ func diskOverhead(t *testing.T) int {
 	const records, length = 200_000, 100
 	fs := vfs.NewMem()
 	s, err := valuelog.Open("volume", valuelog.Options{FS: fs, Synchronous: true, SegmentSize: 64 << 10})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	rng := rand.New(rand.NewPCG(1, 2))
 	batch, out := make([]replica.Write, 100), make([]replica.Outcome, 100)
 	for i := 0; i < records; i += len(batch) {
@@ -62,8 +59,6 @@ func diskOverhead(t *testing.T) int {
 			t.Fatal(err)
 		}
 	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 	return int(size(t, fs))/records - length - len("key:000000000000")
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/storetest"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/sim/crashfs"
 )
 
@@ -52,9 +53,7 @@ func TestPowerCutInsideALargeBatch(t *testing.T) {
 		apply(t, s, live("small", make([]byte, 3000), i+2))
 	}
 	c.arm(false)
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 	before, after := 0, 0
 	for _, cut := range c.cuts {
 		s := open(t, cut.fs)
@@ -70,9 +69,7 @@ func TestPowerCutInsideALargeBatch(t *testing.T) {
 		default:
 			before++
 		}
-		if err := s.Close(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.Close())
 	}
 	if before == 0 || after == 0 {
 		t.Fatalf("%d cuts before the batch, %d after: too few to prove anything", before, after)
@@ -100,9 +97,7 @@ func (f preallocatingFile) Preallocate(offset, length int64) (err error) {
 func TestLargestValue(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	s, err := valuelog.Open("volume", valuelog.Options{FS: preallocatingFS{mem}, Synchronous: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	batch := []replica.Write{live("largest", noise(wire.MaxRecord, 3), 1), live("small", []byte("x"), 1)}
 	apply(t, s, batch...)
 	lost := crashfs.Synced(mem)
@@ -110,17 +105,13 @@ func TestLargestValue(t *testing.T) {
 		t.Fatal(err)
 	}
 	kept := crashfs.Synced(mem)
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 	for i, fs := range []vfs.FS{lost, kept} {
 		s := open(t, fs)
 		if stored := presence(t, s, "after a power cut", batch); stored[0] != stored[1] || stored[0] != (i == 1) {
 			t.Errorf("%d: %v of the batch are present", i, stored)
 		}
-		if err := s.Close(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.Close())
 	}
 }
 
@@ -153,9 +144,7 @@ func TestSpaceAmplification(t *testing.T) {
 			if took := size(t, fs); took > 16*small.SegmentSize+int64(8*length)+int64(3*keys*length/16) {
 				t.Errorf("%d records of %d bytes take %d once they are gone", keys, length, took)
 			}
-			if err := s.Close(); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, s.Close())
 		}
 	}
 }
@@ -167,9 +156,7 @@ func TestCheckpointShrinks(t *testing.T) {
 	checkpointSize := func() int64 {
 		s.Capacity()
 		info, err := fs.Stat("volume/heads")
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		return info.Size()
 	}
 	n, was := 0, checkpointSize()
@@ -180,30 +167,22 @@ func TestCheckpointShrinks(t *testing.T) {
 	if _, err := s.Flush(0, live("", nil, uint64(n+1)).Head.Version); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "a small checkpoint", func() bool { return checkpointSize() < 2*small.SegmentSize })
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.Eventually(t, "a small checkpoint", func() bool { return checkpointSize() < 2*small.SegmentSize })
+	require.NoError(t, s.Close())
 	s = open(t, fs)
 	if n, _ := s.Totals(); n != 0 {
 		t.Errorf("%d keys have come back", n)
 	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 }
 
 func size(t testing.TB, fs vfs.FS) (bytes int64) {
 	t.Helper()
 	volumes, err := fs.List("")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, v := range volumes {
 		names, err := fs.List(v)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		for _, name := range names {
 			if info, err := fs.Stat(fs.PathJoin(v, name)); err == nil {
 				bytes += info.Size()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // The segments' live counters match the keydir, including after recovery.
@@ -17,9 +18,7 @@ func TestSegmentLiveCounts(t *testing.T) {
 	fs, rng, version, compacted := vfs.NewMem(), rand.New(rand.NewPCG(1, 2)), uint64(0), false
 	for range 5 {
 		s, err := Open("volume", Options{FS: fs, Synchronous: true, SegmentSize: 16 << 10})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		checkCounts(t, s)
 		for range 2000 {
 			version++
@@ -35,9 +34,7 @@ func TestSegmentLiveCounts(t *testing.T) {
 		}
 		checkCounts(t, s)
 		compacted = compacted || s.log.pool.generation > uint32(len(s.log.segments))
-		if err := s.Close(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.Close())
 	}
 	if !compacted {
 		t.Error("no segment was compacted")

@@ -11,6 +11,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // Single-goroutine tests are in files tagged !race. The race detector would find nothing there, and would
@@ -27,9 +28,7 @@ func open(t testing.TB, fs vfs.FS) *valuelog.Store {
 	o := small
 	o.FS = fs
 	s, err := valuelog.Open("volume", o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return s
 }
 

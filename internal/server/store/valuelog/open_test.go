@@ -9,6 +9,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // Open reports its progress in partition order.
@@ -21,14 +22,10 @@ func TestOpenReportsProgress(t *testing.T) {
 	for range 10 { // lets the checkpoint complete
 		s.Capacity()
 	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 	var reached []kv.Partition
 	s, err := valuelog.Open("volume", valuelog.Options{FS: fs, OnProgress: func(p kv.Partition) { reached = append(reached, p) }})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer s.Close()
 	if len(reached) < 30 || !slices.IsSorted(reached) || reached[len(reached)-1] < kv.Partitions/2 {
 		t.Errorf("reported progress %v", reached)

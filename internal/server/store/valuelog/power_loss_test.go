@@ -17,6 +17,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/storetest"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/sim/crashfs"
 )
 
@@ -118,17 +119,13 @@ func powerCutInside(t *testing.T, seed uint64) {
 		}
 		if rng.IntN(5) == 0 {
 			lsn, err := s.Sync()
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			c.setSynced(lsn)
 		}
 	}
 	keep()
 	c.arm(false)
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 	for _, of := range []string{"volume/heads.new", "volume/0000000001.log", "volume/0000000020.log"} {
 		if !slices.ContainsFunc(c.cuts, func(c cut) bool { return strings.HasSuffix(c.what, of) }) {
 			t.Errorf("%d cuts, and none before a change of %s: too few to prove anything", len(c.cuts), of)
@@ -161,9 +158,7 @@ func TestRecoveryRewritesUnsyncedData(t *testing.T) {
 	s := open(t, mem)
 	apply(t, s, live("a", []byte("never synced"), 1))
 	file, offset := s.Locate(0, []byte("a"))
-	if err := s.Close(); err != nil { // Close does not sync
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close()) // Close does not sync
 	var retry, synced bool
 	s = open(t, errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		if op.Path == file {
@@ -175,7 +170,5 @@ func TestRecoveryRewritesUnsyncedData(t *testing.T) {
 	if !synced {
 		t.Errorf("%s was written again: %v, and synced: %v", file, retry, synced)
 	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Close())
 }

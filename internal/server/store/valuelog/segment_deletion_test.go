@@ -6,6 +6,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // The pacer spreads a backlog of any size evenly, and clears it in time.
@@ -36,9 +38,7 @@ func newSurplusPool(t *testing.T) *segmentPool {
 	for pool.generation < 11 {
 		pool.generation++
 		s, err := pool.createSegment(pool.generation, 1, nil, false)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		s.size = surplusSize
 		pool.spare = append(pool.spare, s)
 	}

@@ -6,6 +6,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // A segment that cannot be recycled is deleted, so that its space is available for a new one.
@@ -15,9 +17,7 @@ func TestFailedRecyclingFreesSpace(t *testing.T) {
 			mem := vfs.NewMem()
 			pool := segmentPool{fs: mem, dir: "/"}
 			spare, err := pool.createSegment(1, 1024, nil, false)
-			if err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, err)
 			pool.fs = errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
 				if op.Kind == failing {
 					return syscall.ENOSPC
@@ -47,9 +47,7 @@ func (f *fullSyncFile) SyncTo(int64) (bool, error) {
 
 func TestZeroFillLimitsFullSyncs(t *testing.T) {
 	file, err := vfs.NewMem().Create("segment", vfs.WriteCategoryUnspecified)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	f := &fullSyncFile{File: file}
 	if err := allocate(f, 0, 3*fullSyncBytes, true); err != nil || f.syncs != 3 {
 		t.Errorf("%d syncs, want 3 (error: %v)", f.syncs, err)

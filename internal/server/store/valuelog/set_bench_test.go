@@ -11,6 +11,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // BenchmarkSet measures a server's CPU cost for an overwrite, from request to response. It includes
@@ -25,9 +26,7 @@ func BenchmarkSet(b *testing.B) {
 func benchSet(b *testing.B, size int) {
 	const keys, each, turns = 100_000, 100, 64
 	store, err := valuelog.Open(b.TempDir(), valuelog.Options{Synchronous: true})
-	if err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, err)
 	defer store.Close()
 	session, responses := replica.New(replica.Config{}, store).NewSession(), replica.Responses{}
 	hello := wire.Frame{Type: wire.Welcome, Seq: 1, Session: &wire.Session{
@@ -73,8 +72,6 @@ func benchSet(b *testing.B, size int) {
 
 func userTime(b *testing.B) int64 {
 	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
+	require.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
 	return u.Utime.Nano()
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func verify(s *valuelog.Store, key []byte) wire.Status {
@@ -25,9 +26,7 @@ func verify(s *valuelog.Store, key []byte) wire.Status {
 // rewritten, even after a read has returned it intact from memory.
 func TestVerifyReadsTheFile(t *testing.T) {
 	s, err := valuelog.Open(t.TempDir(), valuelog.Options{Synchronous: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer s.Close()
 	for i, length := range []int{1, 100, 4095, 4096, 4097, 20_000} {
 		w := live(fmt.Sprint("key", i), noise(length, byte(i)), 1)
@@ -50,9 +49,7 @@ func TestVerifyReadsTheFile(t *testing.T) {
 		}
 	}
 	name, _ := s.Locate(0, []byte("key5"))
-	if err := os.Truncate(name, 0); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Truncate(name, 0))
 	if status := verify(s, []byte("key5")); status != wire.StatusCorrupt {
 		t.Errorf("behind the end of its file: status %d", status)
 	}
@@ -61,9 +58,7 @@ func TestVerifyReadsTheFile(t *testing.T) {
 func overwrite(t *testing.T, name string, offset int64, b byte) {
 	t.Helper()
 	f, err := os.OpenFile(name, os.O_WRONLY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer f.Close()
 	if _, err := f.WriteAt([]byte{b}, offset); err != nil {
 		t.Fatal(err)

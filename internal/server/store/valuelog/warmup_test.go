@@ -7,14 +7,13 @@ import (
 
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // The scratch records point into a segment's image, so they must not outlive the call that scans it.
 func TestWarmupClearsScannedRecords(t *testing.T) {
 	s, err := Open("volume", Options{FS: vfs.NewMem(), Synchronous: true, SegmentSize: 16 << 10})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	defer s.Close()
 	value := []byte("value")
 	head := kv.Head{Version: kv.Version{Seq: 1}, Kind: kv.Live, Length: uint32(len(value)), Checksum: kv.Checksum(kv.Live, 0, value)}

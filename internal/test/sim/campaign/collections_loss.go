@@ -175,6 +175,17 @@ func (pt *pageTracker) LosingVolume(n placement.Server, older serverdisk.Volume)
 	}
 }
 
+// listCorrupt returns the keys, pages and anchors of the workload that are corrupt on server n.
+func (pt *pageTracker) listCorrupt(n int) (keys []Key) {
+	for _, r := range pt.order {
+		keys = append(keys, r.Key)
+	}
+	for _, h := range pt.workload.histories {
+		keys = append(keys, h.usedKeys...)
+	}
+	return slices.DeleteFunc(keys, func(k Key) bool { return !pt.w.Servers[n].IsCorrupt(k.DB, k.Name) })
+}
+
 // lastCopyIsCorrupt reports whether server n has a corrupt record of a collection that no other server has.
 func (pt *pageTracker) lastCopyIsCorrupt(n int) bool {
 	lost := func(k Key) bool {

@@ -68,6 +68,7 @@ func (si *serverInjector) damageFile(s *Step) bool {
 		srv.Kill() // the store would not converge until a client deletes the collection
 	case err == nil && (srv.Durable() >= confirmed || si.model.rollbackIsDetected(s.Server, srv.Durable())):
 		si.cover(stateDamagedOpened)
+		si.model.corrupted = append(si.model.corrupted, si.pages.listCorrupt(s.Server)...)
 		for _, k := range si.p.Keys {
 			if srv.IsCorrupt(k.DB, k.Name) {
 				si.excuseCorruption(&k)

@@ -6,7 +6,7 @@ import "math/bits"
 // another witness remains. The adoption then gives that server up.
 func (ri *routerInjector) pickServerToGiveUp(s *Step) {
 	n := int(s.Roll>>22) % len(ri.w.Servers)
-	if s.Roll>>26%3 > 0 || !ri.w.Servers[n].Alive() || ri.model.hasUnrecordedJoin() {
+	if s.Roll>>26%3 > 0 || !ri.w.Servers[n].Alive() || ri.model.hasUnrecordedJoin() || ri.model.hasLastIntactCopy(n) {
 		return
 	}
 	if ri.givenUp = 1 << n; !ri.hasWitness() {

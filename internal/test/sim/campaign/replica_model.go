@@ -17,6 +17,7 @@ type replicaModel struct {
 	resized   bool                  // a resize was requested
 	shifted   reqtable.PartitionSet // partitions of which a single replica was moved
 
+	corrupted       []Key            // keys, pages and anchors of collections that a damaged file has corrupted
 	corruptOnMember map[kv.Head]bool // records that are corrupt in the journal of one of three routers
 	leaderStays     bool             // a scenario rules out a failover
 

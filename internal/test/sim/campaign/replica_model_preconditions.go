@@ -1,6 +1,8 @@
 package campaign
 
 import (
+	"slices"
+
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
@@ -22,7 +24,15 @@ func (rm *replicaModel) expendableExcept(n, key int) bool {
 			return false
 		}
 	}
-	return true
+	return !rm.hasLastIntactCopy(n)
+}
+
+// hasLastIntactCopy reports whether only server n can repair a corrupt record of a collection. Without it,
+// the store would not converge until a client deletes the collection.
+func (rm *replicaModel) hasLastIntactCopy(n int) bool {
+	return slices.ContainsFunc(rm.corrupted, func(k Key) bool {
+		return rm.anyCorrupt(&k) && rm.w.Servers[n].DurableHead(k.DB, k.Name).Newer(rm.newestOnOtherServer(n, &k))
+	})
 }
 
 // keyExpendable reports whether server n's knowledge of a key is also on another server or in the journal.

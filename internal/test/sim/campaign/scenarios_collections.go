@@ -268,7 +268,7 @@ func racingLongTransactions(c *collectionScenario) bool {
 func watchBeforeSwap(c *collectionScenario) (sent bool) {
 	for range 3 { // not every write starts a checkpoint
 		fill := c.generator.drawFill(0)
-		fill.Argv = fill.Argv[:pick(c.rng, 4, 8)] // an ordinary run, which does not wait for its checkpoint
+		fill.Argv = fill.Argv[:pick(c.rng, 4, 8)]                // an ordinary run, which does not wait for its checkpoint
 		if cw := c.collectionWorkload; c.mayCall(c.history, 1) { // in a pipeline, or the write would explain an abort
 			write := cw.send(c.history, 1, asCommand, fill)
 			if cw.clients[1].router.Accepts() {

@@ -19,6 +19,10 @@ func TestEarlyCorrection(t *testing.T) {
 		s.takeDown(s.Kill, 1)
 		must(t, r.AwaitWrites(s.ctx, 30))
 		r.StopLoad()
+		must(t, testbed.Until(s.ctx, waitTimeout, "the last transactions have left the buffer", func(ctx context.Context) (bool, string) {
+			c, err := testbed.QueryConverged(ctx, s.client)
+			return err == nil && c.Buffered == 0, fmt.Sprint(c, err)
+		}))
 		// Sixty keys cover every pair of servers, and each write must be acknowledged.
 		must(t, load.Fill(load.Options{Address: s.Clients, Databases: 1, ReadOnly: 60, MaxValue: 100}, r.Recorder))
 		if c, err := testbed.QueryConverged(s.ctx, s.client); err != nil || c.Converged || c.Owed == 0 || c.Buffered != 0 {

@@ -60,7 +60,6 @@ func (b *Bank) Prepare(ctx context.Context, address string) error {
 	db := PatientClient(address, accountDatabases[0])
 	defer db.Close()
 	_, err := db.Pipelined(ctx, func(p redis.Pipeliner) error {
-		p.Do(ctx, "UNWATCH") // fails on a release without transactions
 		for n := range accounts {
 			p.SetNX(ctx, b.key("account", n), balance, 0)
 		}

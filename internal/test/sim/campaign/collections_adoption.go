@@ -120,6 +120,11 @@ func (pc *pageChecker) checkServersLetGo(r *hiddenRecord, holder treeHolder) {
 // checkDamageReport checks that a healed router counts no more damaged collections than faults allow.
 func (pc *pageChecker) checkDamageReport(hl *healer) {
 	pc.await(hl, "the inspection of collections has not ended", func() bool { return !pc.internals().Vitals().Inspecting })
+	for _, h := range pc.workload.histories {
+		if h.keysLost { // an older record may have returned, whose pages are deleted
+			pc.visitNamed(h, nil)
+		}
+	}
 	if n := pc.internals().Vitals().Damaged; n > len(pc.damaged) {
 		pc.failf("NOLOSS", "", "%d collections are reported damaged, but the injected faults allow %d", n, len(pc.damaged))
 	}

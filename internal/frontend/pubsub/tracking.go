@@ -32,11 +32,11 @@ func trackedSize(key string, readers []step.ConnID) int {
 	return len(key) + entryOverhead + 8*len(readers)
 }
 
-// Track turns tracking on for a client, replacing its previous options.
+// Track turns tracking on for a client, replacing its previous options. Its keys stay tracked.
 func (b *Broker) Track(id step.ConnID, t Tracker) {
+	b.tracking.trackers++ // first, or Untrack would clear the table of a sole tracker
 	b.Untrack(id)
 	b.client(id).tracker = &t
-	b.tracking.trackers++
 	if t.Prefixes != nil {
 		b.tracking.broadcast++
 	}

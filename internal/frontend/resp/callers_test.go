@@ -240,3 +240,65 @@ func TestDiscardedScriptPublishesNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestDurableChangesAwaitTheirCommit(t *testing.T) {
+	for _, line := range []string{"CONFIG SET maxmemory 1", "ACL SETUSER u", "ACL DELUSER u", "ACL LOAD", "ACL SAVE", "SCRIPT LOAD return",
+		"SCRIPT FLUSH", "FUNCTION LOAD f", "FUNCTION DELETE f", "FUNCTION RESTORE f", "FUNCTION FLUSH"} {
+		for name, send := range map[string]func(*rig) string{
+			"alone":          func(r *rig) string { return r.call(strings.Fields(line)...) },
+			"in MULTI":       func(r *rig) string { return r.transact(line) },
+			"between writes": func(r *rig) string { return r.transact("INCR n", line, "INCR n") },
+		} {
+			r := newRig(nil)
+			r.host.durable = true
+			early := send(r)
+			r.s.Committed()
+			if r.collect(); early != "" || r.host.commits != 1 || oneLine(r.takeOutput()) != oneLine(send(newRig(nil))) {
+				t.Errorf("%s %s: %d commits, which the reply %q precedes", line, name, r.host.commits, early)
+			}
+		}
+	}
+}
+
+// However a client has read a key, the key stays tracked through commands that do not change it.
+func TestReadKeyStaysTracked(t *testing.T) {
+	const script = "EVAL return(redis.call('get',KEYS[1])) 1 k"
+	reads := []string{"GET k", "MGET o k", "HGETALL k", "EXISTS k", script, "MULTI\nGET k\nEXEC", "MULTI\n" + script + "\nEXEC"}
+	others := []string{"PING", "EVAL return 1 k", "EVAL error() 1 k", "EVALSHA absent 1 k", "FCALL absent 1 k", "MULTI\nEVAL return 1 k\nEXEC",
+		"MULTI\nGET k\nDISCARD", "WATCH k\nUNWATCH", "SELECT 1", "CLIENT TRACKING ON MODE"}
+	for _, read := range reads {
+		for _, other := range others {
+			for i, mode := range []string{"", "OPTIN", "", "OPTIN"} {
+				r, pipelined := newRig(nil), i >= 2
+				r.hold = pipelined
+				lines := strings.Join([]string{"HELLO 3", "CLIENT TRACKING ON MODE", other, "CLIENT CACHING YES", read, other}, "\n")
+				for line := range strings.Lines(strings.ReplaceAll(lines, "MODE", mode)) {
+					r.call(strings.Fields(line)...)
+				}
+				r.hold = false
+				r.release()
+				if r.resume(); r.host.broker.TrackKey(1, []byte("k")) {
+					t.Errorf("%q around %q leaves the key untracked; mode %q, pipelined: %v", other, read, mode, pipelined)
+				}
+			}
+		}
+	}
+}
+
+// The core may discard a run, and other clients may write before the next. MIGRATE must send its key again
+// exactly if that has changed.
+func TestRerunOfMigrateSendsAChangedKey(t *testing.T) {
+	for _, write := range []string{"SET k old", "SET k new", "SET k longer", "SET k old EX 100", "RPUSH k old"} {
+		r, other := newRig(nil), newRig(nil)
+		r.call("SET", "k", "old")
+		other.call(strings.Fields(write)...)
+		in := r.s.Feed(encodeCommand("MIGRATE", "target", "1", "k", "0", "1000"), nil)
+		r.core.Execute(&in[0])
+		first := r.host.target.received
+		other.core.Reruns = 1
+		other.core.Execute(&in[0])
+		if again := r.host.target.received > first; again != (write != "SET k old") {
+			t.Errorf("after %s, the key is sent again: %v", write, again)
+		}
+	}
+}

@@ -29,6 +29,9 @@ type testHost struct {
 	suspects []Suspicion
 	full     bool   // see CheckMaxMemory
 	pause    Checks // see CheckPauseWrites
+	durable  bool   // users, settings and code are stored
+	commits  int    // calls of AwaitCommit
+	target   acceptingTarget
 
 	slowLogThreshold int64
 	latencyThreshold int64 // 0 disables the latency monitor
@@ -89,20 +92,20 @@ func (h *testHost) ServerInfo() ServerInfo {
 	return ServerInfo{Counters: h.counters, RunID: "abc", TCPPort: 7}
 }
 
-func (h *testHost) Replicated() bool { return false }
+func (h *testHost) Replicated() bool { return h.durable }
 
-func (h *testHost) StoresCode() bool { return false }
+func (h *testHost) StoresCode() bool { return h.durable }
 
-func (h *testHost) AwaitCommit(step.ConnID) {}
+func (h *testHost) AwaitCommit(step.ConnID) { h.commits++ }
 
-func (h *testHost) NewTarget(step.ConnID, string, string, int64) Target { return acceptingTarget{} }
+func (h *testHost) NewTarget(step.ConnID, string, string, int64) Target { return &h.target }
 
 // acceptingTarget replies OK to every command at once.
-type acceptingTarget struct{}
+type acceptingTarget struct{ received int }
 
-func (acceptingTarget) Send(...[]byte)          {}
-func (acceptingTarget) Outcome() (string, bool) { return "", true }
-func (acceptingTarget) Close()                  {}
+func (a *acceptingTarget) Send(...[]byte)        { a.received++ }
+func (*acceptingTarget) Outcome() (string, bool) { return "", true }
+func (*acceptingTarget) Close()                  {}
 
 func (h *testHost) Configure(changes []Setting) *SettingError {
 	for _, c := range changes {

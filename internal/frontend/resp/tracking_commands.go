@@ -218,7 +218,7 @@ func (h *trackingHandler) trackReads(c *call) {
 	if c.cmd.keepsCaching {
 		return
 	}
-	t.override = false
+	t.override, h.scriptKeys = false, nil
 	if !cached {
 		return
 	}
@@ -228,7 +228,6 @@ func (h *trackingHandler) trackReads(c *call) {
 			keys = append(keys, c.argv[i])
 		}
 	}
-	h.scriptKeys = nil
 	h.host.WithBroker(func(b *pubsub.Broker) {
 		for _, key := range keys {
 			if b.TrackKey(c.client.id, key) && c.cmd.script {

@@ -16,6 +16,8 @@ import (
 
 // Core executes requests against an in-memory map. It is not safe for concurrent use.
 type Core struct {
+	Reruns int // the number of discarded runs that scripts are told of
+
 	// Now returns the time in Unix milliseconds.
 	Now func() int64
 	// MaxValue is the longest value that APPEND may produce, in bytes.

@@ -35,7 +35,7 @@ func (s scriptStore) Work(int) {}
 
 func (s scriptStore) Hold(int64) bool { return true }
 
-func (s scriptStore) RequireExactRun() int { return 1 }
+func (s scriptStore) RequireExactRun() int { return 1 + s.c.Reruns }
 
 func (s scriptStore) Await(done func() bool) {
 	if !done() {

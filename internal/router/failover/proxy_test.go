@@ -3,6 +3,8 @@ package failover
 import (
 	"context"
 	"errors"
+	"io"
+	"net"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -45,5 +47,44 @@ func TestErrorAfterTheLeaderStopsReplying(t *testing.T) {
 				t.Errorf("%s: got %v, want %v", c.name, err, c.want)
 			}
 		})
+	}
+}
+
+// connectPair returns both ends of a connection.
+func connectPair(t *testing.T) (near, far *net.TCPConn) {
+	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	must(t, err)
+	defer l.Close()
+	far, err = net.DialTCP("tcp", nil, l.Addr().(*net.TCPAddr))
+	must(t, err)
+	t.Cleanup(func() { far.Close() })
+	near, err = l.AcceptTCP()
+	must(t, err)
+	return near, far
+}
+
+// A change of the leader ends a proxied connection, although neither the client nor the former leader reads
+// or closes it.
+func TestProxyToFrozenLeaderEnds(t *testing.T) {
+	t.Parallel()
+	for _, sender := range []string{"neither", "client", "leader"} {
+		r := New(Config{})
+		r.LeaderChanged(1)
+		conn, client := connectPair(t)
+		to, leader := connectPair(t)
+		ended := make(chan struct{})
+		go func() { r.proxy(conn, to, 1); r.tasks.Wait(); close(ended) }()
+		_, _ = client.Write([]byte{1})
+		_, err := io.CopyN(io.Discard, leader, 1)
+		must(t, err)
+		if c := map[string]net.Conn{"client": client, "leader": leader}[sender]; c != nil {
+			go c.Write(make([]byte, 32<<20)) // more than the sockets hold
+		}
+		r.LeaderChanged(2)
+		select {
+		case <-ended:
+		case <-time.After(30 * time.Second):
+			t.Fatalf("the connection stays open while %s sends", sender)
+		}
 	}
 }

@@ -152,6 +152,42 @@ func TestStepsAreAtomic(t *testing.T) {
 	w.wantRows("0123456789 k", 0, 1, 2)
 }
 
+// A follower with a busy disk is cut off after each chunk of a step. It catches up from the log or from a
+// snapshot, with or without a restart.
+func TestFollowerIsCutOffInsideAStep(t *testing.T) {
+	for i := range 16 {
+		w, chunks, restarts := newWorld(t), i%4, i&4 != 0
+		if i&8 != 0 {
+			w.cfg.LogBytes = 10
+		}
+		w.start(0, 1, 2)
+		w.settle()
+		lead := w.leader()
+		cut := (lead + 1) % Members
+		w.write(lead, "before")
+		w.slowData[cut], w.hung[cut] = true, true
+		w.n++
+		w.step(lead, Input{Kind: InPropose, Epoch: w.cores[lead], Step: SplitStep([]byte("abc"), 1), N: w.n})
+		w.settle()
+		w.inbox[cut] = w.data[cut][:chunks:chunks]
+		w.advance(2)
+		if w.hung[cut] = false; w.writes[cut] != nil {
+			w.finishWrite(cut)
+		}
+		w.advance(2)
+		w.isolate(cut, true)
+		if w.data[cut], w.slowData[cut] = nil, false; restarts {
+			w.kill(cut)
+			w.start(cut)
+		}
+		w.write(lead, "missed")
+		w.isolate(cut, false)
+		w.advance(3)
+		w.write(lead, "after")
+		w.wantRows("before abc missed after", 0, 1, 2)
+	}
+}
+
 // A follower that was down until the log was compacted receives a snapshot.
 func TestLaggingFollowerGetsSnapshot(t *testing.T) {
 	w := newWorld(t)

@@ -186,6 +186,11 @@ func (w *world) finishWrite(n int) {
 	if job.Install != nil {
 		v.At, v.rows = job.Install.At, slices.Clone(w.staged[job.Install.Staged-1])
 	}
+	hard := job.Save.Hard
+	votes := hard != nil && (hard.GetTerm() != v.Hard.GetTerm() || hard.GetVote() != v.Hard.GetVote())
+	if !job.Save.Sync && (votes || len(job.Save.Entries) > 0) {
+		w.t.Errorf("member %d writes entries, a term or a vote without a sync", n)
+	}
 	v.save(&job.Save)
 	if job.Save.Sync {
 		w.syncs[n]++

@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"bufio"
 	"bytes"
 	"fmt"
 	"math/rand/v2"
@@ -288,4 +289,23 @@ func TestLargeSnapshotUnderWrites(t *testing.T) {
 	})
 	x.write("busy")
 	x.awaitRows(rows + 1)
+}
+
+// A snapshot whose connection ends at any byte fails, and yields only whole rows until then.
+func TestTruncatedSnapshotFails(t *testing.T) {
+	var sent []byte
+	row := rowFrame([]byte("key"), []byte("value"))
+	for _, f := range []frame{row, row, {kind: kindSnapshotEnd}} {
+		sent = append(f.appendHeader(sent), f.body...)
+	}
+	for n := range len(sent) + 1 {
+		s, in := &session{}, &stream{in: bufio.NewReader(bytes.NewReader(sent[:n]))}
+		key, value, err := s.readRow(in)
+		for string(key) == "key" && string(value) == "value" {
+			key, value, err = s.readRow(in)
+		}
+		if key != nil || (err == nil) != (n == len(sent)) {
+			t.Errorf("%d of %d bytes end with the row %q and the error %v", n, len(sent), key, err)
+		}
+	}
 }

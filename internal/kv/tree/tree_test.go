@@ -20,6 +20,7 @@ type store struct {
 	pending *Checkpoint // not written yet
 	long    int         // number of long runs
 	reads   int         // number of round trips for pages
+	abortAt int         // the value of reads at which a long run is aborted
 }
 
 func (s *store) restart() {
@@ -31,7 +32,9 @@ func (s *store) restart() {
 }
 
 func (s *store) ReadPages(r *Reader) {
-	s.reads++
+	if s.reads++; s.reads == s.abortAt {
+		Abort()
+	}
 	for _, p := range r.Missing {
 		if page := s.pages[p.ID]; page != nil {
 			r.Supply(p.ID, page)
@@ -89,6 +92,18 @@ func (s *store) run(commands func(*Reader)) *Reader {
 	}
 }
 
+// abortRun starts commands with little of the work budget left, or as a long run in which a page read fails.
+// It discards the results.
+func (s *store) abortRun(commands func(*Reader)) {
+	r := &Reader{Cache: s.cache, work: s.cache.Work - s.rng.IntN(100)}
+	if s.rng.IntN(2) == 0 {
+		r.Host, s.abortAt = s, s.reads+1+s.rng.IntN(4)
+	}
+	Run(func() { commands(r) })
+	r.ReleaseCheckpoints()
+	s.abortAt = 0
+}
+
 func (s *store) write(value []byte, fails bool) {
 	var named, begun *Checkpoint
 	if Of(value) != 0 {
@@ -133,8 +148,8 @@ func changeBoth(rng *rand.Rand, c *Collection, t int, model []Item, keyed, grows
 	return slices.Insert(model, rank, it)
 }
 
-// Writes fail, checkpoints are late, routers restart, and the cache is small. The items always equal those of
-// the model. Without faults, no page is left over.
+// Runs are aborted, writes fail, checkpoints are late, routers restart, and the cache is small. The items
+// always equal those of the model. Without faults, no page is left over.
 func TestCollectionMatchesModel(t *testing.T) {
 	for seed := range uint64(24) {
 		s := &store{T: t, rng: rand.New(rand.NewPCG(seed, 1)), pages: map[ID][]byte{}}
@@ -145,7 +160,7 @@ func TestCollectionMatchesModel(t *testing.T) {
 			var value []byte
 			var after [Trees][]Item
 			choice := s.rng.Uint64()
-			r := s.run(func(r *Reader) {
+			commands := func(r *Reader) {
 				rng, c := rand.New(rand.NewPCG(choice, 2)), r.Open(s.record)
 				after = [Trees][]Item{slices.Clone(model[0]), slices.Clone(model[1])}
 				for range 1 + rng.IntN([]int{3, 3, 3, 12, 80}[rng.IntN(5)]) {
@@ -153,7 +168,14 @@ func TestCollectionMatchesModel(t *testing.T) {
 					after[tree] = changeBoth(rng, c, tree, after[tree], keyed, round%200 < 130)
 				}
 				value = c.Encode(nil)
-			})
+			}
+			if faults && s.rng.IntN(8) == 0 {
+				if round%2 == 0 {
+					s.restart() // the run begins with a replay of the log
+				}
+				s.abortRun(commands)
+			}
+			r := s.run(commands)
 			if len(value) > s.cache.MaxRecordBytes {
 				t.Fatalf("seed %d: a record has %d bytes", seed, len(value))
 			}

@@ -66,6 +66,9 @@ func TestAgainstModel(t *testing.T) {
 // checkInvariants verifies the invariants of Cache.
 func checkInvariants(t *testing.T, a *Cache) {
 	t.Helper()
+	if unused := a.mem[len(a.blocks)*blockSize:]; bytes.Count(unused, []byte{0}) != len(unused) {
+		t.Fatal("a released block has kept its content, so the OS has not got its memory back")
+	}
 	liveBytes := 0
 	live, all, written := make([]int, len(a.blocks)), 0, 0
 	for p := range a.index {

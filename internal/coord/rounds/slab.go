@@ -80,10 +80,17 @@ func (p *Pool[T]) Trim(dropping func(*T)) {
 // maxPooledBuffer is the largest buffer that a free slot keeps for reuse, in bytes.
 const maxPooledBuffer = 16 << 10
 
+// PoisonBuffers makes the pools overwrite the buffers that they take back, so that a reference that outlives
+// its operation or request fails at once. The simulator sets it before any core exists.
+var PoisonBuffers bool
+
 // recycleBuffer returns b truncated for reuse, or nil if it is too large.
 func recycleBuffer(b []byte) []byte {
 	if cap(b) > maxPooledBuffer {
 		return nil
+	}
+	if PoisonBuffers {
+		clear(b)
 	}
 	return b[:0]
 }

@@ -77,10 +77,13 @@ func commandInput(line string) step.Input {
 	return step.Input{Kind: step.InRequest, Conn: 1, Tag: 1, Cmd: s.Cmd, Key: s.Keys[0], Args: command.Args{Flags: a.Flags, N: a.N, Value: a.Value}}
 }
 
-// do runs a command on one key. Its reply is a fault if it takes over five seconds.
-func (x *pagedWorld) do(line string) step.Reply {
+// do runs a command on one key.
+func (x *pagedWorld) do(line string) step.Reply { return x.request(commandInput(line)) }
+
+// request returns the reply to an input, or a fault if that takes over five seconds.
+func (x *pagedWorld) request(in step.Input) step.Reply {
 	x.reply = nil
-	x.Router.Step(commandInput(line))
+	x.Router.Step(in)
 	x.Settle()
 	for waited := 0; x.reply == nil; waited += step.TickInterval {
 		if x.Pass(step.TickInterval); waited > 5000 {

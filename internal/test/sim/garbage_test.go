@@ -313,3 +313,33 @@ func TestSlowServersListExpiredKeysIfNoOtherCan(t *testing.T) {
 		t.Error("the expired list stays")
 	}
 }
+
+// Snapshots of three versions of a deleted list stay readable, whichever ends first, and leave no pages.
+func TestOverlappingSnapshotsKeepTheirPages(t *testing.T) {
+	for _, order := range [][]int{{0, 1, 2}, {2, 1, 0}, {1, 0, 2}} {
+		x := newListsWorld(1, func(c *step.Config) { c.Trees.StreamBytes = 200 })
+		defer x.Close()
+		var snapshots []step.Reply
+		for range order {
+			in := commandInput("lrange list 0 -1")
+			in.MayStream = true
+			snapshots = append(snapshots, x.request(in))
+			x.fillList("list")
+			x.do("lpop list 4")
+			x.Pass(200)
+		}
+		x.do("del list")
+		for _, i := range order {
+			x.Pass(500)
+			in := step.Input{Kind: step.InRequest, Op: step.OpReadSnapshot, Conn: 1, Token: snapshots[i].Snapshot, CloseAtEnd: true}
+			for in.M = 3; in.N < int64(8+4*i); in.N += x.reply.N {
+				if r := x.request(in); r.Code != command.Array || r.N == 0 {
+					t.Fatalf("order %d: snapshot %d after %d elements: %+v", order, i, in.N, r)
+				}
+			}
+		}
+		if err := x.awaitNoPages(); err != nil {
+			t.Errorf("order %d: %v", order, err)
+		}
+	}
+}

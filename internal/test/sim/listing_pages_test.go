@@ -158,11 +158,23 @@ func evictCrowd(x crowdedWorld) (err error) {
 	return err
 }
 
+// listCrowd has a script delete, rewrite and add keys, and then list them in pages of several sizes.
 func listCrowd(x crowdedWorld) error {
 	x.doAll("set", "value")
-	count, _ := script.Compile([]byte(`return #redis.call("keys", "*")`))
-	x.sendStatement(step.Statement{Script: &script.Call{Script: count, Host: resp.NewScriptHost(Databases), Limits: script.DefaultLimits}})
-	if r := x.awaitReply(); r.N != crowdedKeys {
+	x.do("del " + x.keys[0])
+	count, _ := script.Compile([]byte(`redis.call("mset", KEYS[1], 1, KEYS[2], 1) redis.call("del", KEYS[3], KEYS[4], KEYS[5])
+		local all = #redis.call("keys", "*")
+		for count = 1, 4 do
+			local at, seen = "0", 0
+			repeat
+				local page = redis.call("scan", at, "count", count)
+				at, seen = page[1], seen + #page[2]
+			until at == "0"
+			if seen ~= all then return -count end
+		end
+		return all`))
+	x.sendStatement(step.Statement{Script: &script.Call{Script: count, Keys: x.keys, Host: resp.NewScriptHost(Databases), Limits: script.DefaultLimits}})
+	if r := x.awaitReply(); r.N != crowdedKeys-3 {
 		return fmt.Errorf("a script lists %+v", r)
 	}
 	return nil

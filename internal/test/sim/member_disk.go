@@ -66,6 +66,9 @@ func (m *member) startWrite(w *raftcore.Write) {
 	if m.job != nil {
 		panic(fmt.Sprintf("member %d starts a write while another is under way", m.n))
 	}
+	if len(w.Save.Entries) > 0 && !w.Save.Sync {
+		panic(fmt.Sprintf("member %d appends entries without a sync", m.n))
+	}
 	m.job = &diskJob{Write: w, began: m.group.now(), links: m.link}
 }
 

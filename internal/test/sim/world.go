@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/distributedstorage/ds/internal/coord/rounds"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
@@ -86,6 +87,8 @@ func New(servers, duplication int) *World {
 	cfg.Geometry = placement.New(servers, duplication, Databases)
 	return NewWorld(cfg)
 }
+
+func init() { rounds.PoisonBuffers = true }
 
 // NewWorld returns a world whose router and servers have not started.
 func NewWorld(cfg step.Config) *World {

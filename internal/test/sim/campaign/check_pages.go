@@ -284,7 +284,7 @@ func (pc *pageChecker) checkNoGarbage(hl *healer) {
 		hl.router.startRouter()
 		hl.awaitConvergence()
 	}
-	pc.syncExpiringKeys()
+	pc.syncKeys()
 	visit() // a key may expire during the pass
 	stored := pc.storedRecords()
 	if len(stored) == 0 {
@@ -311,13 +311,13 @@ func (pc *pageChecker) checkNoGarbage(hl *healer) {
 	}
 }
 
-// syncExpiringKeys syncs the replicas of keys with a TTL. With relaxed durability, the newest durable record
-// may be an overwritten one, whose pages are unknown.
-func (pc *pageChecker) syncExpiringKeys() {
+// syncKeys syncs one replica of each key. With relaxed durability, the newest durable record may be
+// an overwritten one, whose pages are unknown.
+func (pc *pageChecker) syncKeys() {
 	for _, h := range pc.workload.histories {
 		for _, k := range h.usedKeys {
 			srv := pc.w.Servers[pc.w.Holders(k.partition())[0]]
-			if head, _, _, _ := srv.Store().Read(k.DB, k.Name, nil); head.Expiry != 0 && srv.Unsynced() {
+			if head, _ := srv.Store().Head(k.DB, k.Name); head != srv.DurableHead(k.DB, k.Name) {
 				_, _ = srv.Store().Sync() // after an error the pages count as garbage, and the check fails
 			}
 		}

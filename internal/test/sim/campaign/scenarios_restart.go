@@ -227,7 +227,9 @@ func expiredHint(t *scenario) bool {
 	if !succeeded(c) || !succeeded(gone) || gone.Code != command.Nil {
 		return false
 	}
-	if t.r.model.anyCorrupt(&t.r.p.Keys[t.key]) {
+	// If the hint has collapsed, only the other replicas know that n's record is outdated.
+	k := &t.r.p.Keys[t.key]
+	if t.r.model.anyCorrupt(k) || !t.r.hint(k).Head.Exists() && t.server(n).DurableHead(k.DB, k.Name).Exists() {
 		return false
 	}
 	for _, o := range rest {

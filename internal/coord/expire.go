@@ -135,9 +135,14 @@ func (c *expirer) catchUp(at int64, impatient bool) bool {
 	})
 }
 
+// canAsk reports whether a server takes part in a cycle. Like a heartbeat, the request needs no room in the
+// lane. A busy server would otherwise keep counting expired records, and live keys would be evicted for them.
 func (c *expirer) canAsk(s *peers.Server) bool {
-	return s.Protocol >= wire.ExpiryProtocol && c.peers.AcceptsRepairs(s)
+	return s.Protocol >= wire.ExpiryProtocol && s.Phase == peers.SessionReady && !s.ShuttingDown
 }
+
+// isSlow reports whether a server is classified as slow, or has a full lane.
+func (c *expirer) isSlow(s *peers.Server) bool { return s.Latency.Slow() || !c.peers.Accepts(s) }
 
 func (c *expirer) startCycle() {
 	c.cycle++
@@ -154,7 +159,7 @@ func (c *expirer) startCycle() {
 			continue
 		}
 		scan.link, scan.partitions = s.Link, wire.AppendPartitions(scan.partitions[:0], func(p kv.Partition) bool { return listers[p] == s })
-		if c.request(scan, s); s.Latency.Slow() && !slices.Contains(listers[:], s) { // no cycle waits for it
+		if c.request(scan, s); c.isSlow(s) && !slices.Contains(listers[:], s) { // no cycle waits for it
 			c.lingering = true
 		} else {
 			scan.running, c.running = true, c.running+1
@@ -171,7 +176,7 @@ func (c *expirer) chooseLister(p kv.Partition) *peers.Server {
 	for i := range c.base.AllCopies(p).All() {
 		switch s := c.peers.ServerOf(p, i); {
 		case !c.canAsk(s) || s.IsDirty(p):
-		case s.Latency.Slow():
+		case c.isSlow(s):
 			slow = s
 		default:
 			servers[n], n = s, n+1

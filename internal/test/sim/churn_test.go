@@ -101,6 +101,32 @@ func TestEvictionAmidExpiredBacklog(t *testing.T) {
 	}
 }
 
+// Expired keys make room although all lanes are full when the store exceeds its limit.
+func TestExpiryPrecedesEvictionWithFullLanes(t *testing.T) {
+	t.Parallel()
+	s := newHarness(t, func(c *step.Config) { c.LaneBytes = 300 })
+	s.runCommand(command.Set, "session", make([]byte, 20_000), command.Args{Flags: command.PX, N: 2050})
+	s.Pass(2000)
+	for _, srv := range s.Servers {
+		srv.HoldIn = true
+	}
+	for i := range 10 {
+		s.runCommand(command.Set, fmt.Sprint("page", i), make([]byte, 400), command.Args{})
+	}
+	s.Pass(60)
+	s.Limit = step.Limit{Bytes: 10_000, Policy: wire.Random, Samples: 5}
+	s.Pass(step.TickInterval)
+	for _, srv := range s.Servers {
+		srv.Release()
+	}
+	s.Pass(1000)
+	for i := range 10 {
+		if !s.runCommand(command.Get, fmt.Sprint("page", i), nil, command.Args{}) {
+			t.Errorf("page%d was evicted", i)
+		}
+	}
+}
+
 func TestTombstoneIsCollectedAmidTransactions(t *testing.T) {
 	t.Parallel()
 	s := newHarness(t, func(c *step.Config) { c.SweepMillis, c.GCIntervalMillis = 500, 1000 })

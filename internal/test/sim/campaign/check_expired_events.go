@@ -12,7 +12,8 @@ import (
 
 // In runs that publish "expired" events:
 //
-//   - An event is for a record that has expired, and a core publishes at most one for each record.
+//   - An event is for a record that has expired, and a core publishes at most one for each record, unless a
+//     fault may have destroyed the record that replaced it.
 //   - No server garbage-collects a key's newest record before its event.
 //   - In the healed store, a key's newest record has its event and is deleted within eventMillis of its expiry.
 //
@@ -100,7 +101,8 @@ func (xc *expiredChecker) onStep(e *step.Effects) {
 		} else {
 			xc.early[id] = now
 		}
-		if xc.published[id] == core {
+		revived := func(x excuse) bool { return id.version.Less(x.lost) }
+		if xc.published[id] == core && !xc.isExcused(&Key{DB: id.db, Name: []byte(id.key)}, revived) {
 			xc.failf("NOGHOST", id.key, "one core has published the expiry of %s@%v twice", id.key, id.version)
 		}
 		xc.published[id] = core

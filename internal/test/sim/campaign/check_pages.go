@@ -40,7 +40,7 @@ func (pc *pageChecker) checkNamedPages() {
 // it. So a deletion that comes too early is found even if no crash follows.
 func (pc *pageChecker) Writing(w *replica.Write) {
 	if !w.DB.Hidden() {
-		if w.DB >= collectionDB {
+		if w.DB >= probeDB {
 			pc.checkPagesWereSent(w)
 		}
 		return

@@ -163,6 +163,12 @@ func (pt *pageTracker) LosingVolume(n placement.Server, older serverdisk.Volume)
 			}
 		}
 	}
+	for _, name := range []string{"a", "b"} { // the keys of sendProbe
+		k, newest := &Key{DB: probeDB, Name: []byte(name)}, pt.sent[storedKey{probeDB, name}]
+		if newest.Exists() && endangered(k) {
+			pt.excuseLoss(k, newest)
+		}
+	}
 	for _, r := range pt.order {
 		r.lostCopy = r.lostCopy || pt.w.Servers[n].DurableHead(r.DB, r.Name).Kind == kv.Live || pt.w.Servers[n].Unsynced()
 		if pt.w.Holds(r.partition(), n) && endangered(&r.Key) {

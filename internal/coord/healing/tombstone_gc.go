@@ -113,6 +113,7 @@ func (c *Healing) collectPartition(p kv.Partition, copies reqtable.Copies, count
 	horizon := c.History.GCHorizonOf(p)
 	c.assertHorizon(p, horizon)
 	horizon.Expired = c.Work.Database.LimitExpiry(horizon.Expired)
+	c.Work.Expiries.NoteRemoved(horizon.Expired)
 	for i := range c.AllCopies(p).All() {
 		if copies.Has(i) {
 			c.Peers.Append(c.Peers.ServerOf(p, i), &wire.Frame{Type: wire.Forget, Code: count, Partition: p, GCHorizon: horizon})

@@ -26,7 +26,7 @@ type Expiries struct {
 	// Removed counts the expired records that writes have replaced.
 	Removed int64
 
-	lastRemoved  int64 // the highest expiry among them
+	lastRemoved  int64 // see NoteRemoved
 	mutedThrough int64 // see Mute
 }
 
@@ -42,6 +42,9 @@ func (x *Expiries) Note(expiry int64) {
 		x.Next = min(x.Next, expiry)
 	}
 }
+
+// NoteRemoved records that a key with an expiry up to this one may be gone: see chooseExpiryTime.
+func (x *Expiries) NoteRemoved(expiry int64) { x.lastRemoved = max(x.lastRemoved, expiry) }
 
 // inspectReplaced is called before o's new record is sent or hinted. sawLive means that the commands have seen
 // o.Found as live.
@@ -105,7 +108,7 @@ func (c *Work) publishExpiry(o *Op, h *kv.Head) {
 	}
 	c.Effects.Expired++
 	c.Expiries.Removed++
-	c.Expiries.lastRemoved = max(c.Expiries.lastRemoved, h.Expiry)
+	c.Expiries.NoteRemoved(h.Expiry)
 	if c.Effects.NotifyFlags != 0 && (change.EndsWithFields || h.Expiry > c.Expiries.mutedThrough) {
 		change.Key = c.appendBytes(o.Key)
 		c.Effects.Changes = append(c.Effects.Changes, change)

@@ -180,7 +180,7 @@ func (c *Txns) chooseExpiryTime(t *Txn, h *LockedKey) int64 {
 		return now
 	}
 	listed := slices.ContainsFunc(l.listings, func(l *listing) bool { return l.has(h) })
-	// Active expiry may have deleted the key, which then has expired after one that the run has seen.
+	// Active expiry or tombstone GC may have removed the key, after the expiry of one that the run has seen.
 	removed := c.Work.Expiries.lastRemoved
 	deleted := o.Found.Kind != kv.Live && removed > t.Env.Now && l.firstExpiry <= min(removed, now)
 	if listed || deleted || o.Found.LiveAt(t.Env.Now) && (locked || l.firstExpiry <= now) {

@@ -237,6 +237,16 @@ func TestExpiryInScriptsThatWait(t *testing.T) {
 	s.want("1", "exists lock")
 }
 
+// A script must not see one key as live, and miss another with the same expiry that tombstone GC has removed.
+func TestExpiredKeyIsCollectedDuringScript(t *testing.T) {
+	s := newHarness(t, func(c *step.Config) { c.SweepMillis, c.GCIntervalMillis = 100, 100 })
+	s.want("[OK OK]", "set index 1 px 50", "set data 1 px 50")
+	long := s.start("eval index : if redis.call('exists', 'index') == 1 then" + strings.Repeat(compute, 30) +
+		"end return {redis.call('exists', 'data'), redis.call('exists', 'index')}")
+	s.finishSlices()
+	s.wantAnswers("[0 0]", long)
+}
+
 // TestLargeCommandsWaitForMemory sends more at once than the budget holds.
 func TestLargeCommandsWaitForMemory(t *testing.T) {
 	s := newHarness(t, func(c *step.Config) { c.TxnBytes = 1 << 20 })

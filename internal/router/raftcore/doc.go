@@ -23,7 +23,8 @@
 //
 // A volume that loses the tail of its log, or is restored from a backup of its latest incarnation, is
 // detected only by a member that has evidence: a running leader that has its acknowledgements, or a
-// follower that has applied the missing entries.
+// follower that has applied the missing entries. The same holds for an older backup that is started more often
+// than the original was, before any member has recorded its refusal.
 //
 // # Disk writes
 //

@@ -63,6 +63,10 @@ const chunkBytes = 5
 const probeTicks = 5
 
 func (m *member) start() {
+	if m.staleBackup && m.passesForLatest() {
+		m.wipe()
+		return
+	}
 	m.disk.Starts++
 	m.disk.Random = m.group.rng.Uint64()
 	m.diskState = diskState{synced: m.clone(), staged: map[uint64]journaldisk.Volume{}}

@@ -213,6 +213,14 @@ func (x *RaftGroup) Restore() bool {
 	return true
 }
 
+// passesForLatest reports whether the member's next start would outnumber all that the others have recorded.
+// They cannot detect a stale backup then, unless it has recorded a refusal itself.
+func (m *member) passesForLatest() bool {
+	return m.disk.Seen[m.n].ID != m.disk.ID && !slices.ContainsFunc(m.group.members[:], func(o *member) bool {
+		return o != m && o.syncedSeen(m.n).Starts > m.disk.Starts
+	})
+}
+
 // syncedSeen returns the incarnation of another member that this one would remember after a crash.
 func (m *member) syncedSeen(n int) raftcore.Incarnation {
 	if m.raft == nil {

@@ -22,7 +22,7 @@ gotest() { go test -vet=off -count=1 -timeout 10m "$@"; }
 # racetest is gotest with the race detector. pebblegozstd selects the compressor that Pebble uses without cgo.
 racetest() {
 	if command -v "$(go env CC)" >/dev/null; then
-		CGO_ENABLED=1 gotest -race -tags pebblegozstd "$@"
+		CGO_ENABLED=1 gotest -p $((cores + 1)) -race -tags pebblegozstd "$@"
 	else
 		skip "the race detector needs a C compiler; the tests run without it"
 		gotest "$@"
@@ -70,8 +70,8 @@ tier_integration() {
 	gotest -tags portable ./internal/transport/netpoll
 
 	section "race detector"
-	racetest "${parallel[@]}" -skip "$(tests 'large|compat')" $concurrent
-	racetest "${parallel[@]}" -run "$(tests race)" $(with_tests race)
+	GOGC=$gc racetest -skip "$(tests 'large|compat')" $concurrent
+	racetest -run "$(tests race)" $(with_tests race)
 
 	section "mixed faults on real processes, a short run"
 	go run ./chaos/mixed --seed "${SEED:-1}" --duration 30s --backlog 20000
@@ -92,8 +92,8 @@ tier_compat() {
 	deploy/compat.sh
 
 	section "client libraries, job queues, browser, Prometheus"
-	racetest "${parallel[@]}" $(marked compat)
-	racetest "${parallel[@]}" -run "$(tests compat)" $(with_tests compat)
+	racetest $(marked compat)
+	racetest -run "$(tests compat)" $(with_tests compat)
 
 	section "Redis' own tests"
 	if deploy/needs.sh tcl redis-tools apt; then

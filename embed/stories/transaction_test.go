@@ -45,6 +45,8 @@ func TestTransfers(t *testing.T) {
 	var done sync.WaitGroup
 	var over atomic.Bool
 	var moved atomic.Int64
+	defer done.Wait()
+	defer over.Store(true) // after a failure the clients would spin, and starve the other tests
 	for c := range clients {
 		done.Go(func() {
 			db, from, to := open(), "alice", "bob"

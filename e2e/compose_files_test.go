@@ -10,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -19,16 +20,16 @@ func TestFourthServer(t *testing.T) {
 	parallelDockerTest(t)
 	ctx := context.Background()
 	s, err := testbed.NewContainers(ctx, "..", "ds-e2e", "deploy/fourth-server.yml")
-	must(t, err)
-	t.Cleanup(func() { must(t, s.Destroy(ctx)) })
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, s.Destroy(ctx)) })
 	s.Set("DS_HEALTH_INTERVAL=")
-	must(t, s.Up(ctx))
-	must(t, testbed.Until(ctx, waitTimeout, "all five containers are healthy", func(ctx context.Context) (bool, string) {
+	require.NoError(t, s.Up(ctx))
+	require.NoError(t, testbed.Until(ctx, waitTimeout, "all five containers are healthy", func(ctx context.Context) (bool, string) {
 		out, err := exec.CommandContext(ctx, "docker", "ps", "--format", "{{.Names}} {{.Status}}",
 			"--filter", "label=com.docker.compose.project="+s.Project).Output()
 		return strings.Count(string(out), "(healthy)") == 5, fmt.Sprint(string(out), err)
 	}))
-	must(t, testbed.Until(ctx, waitTimeout, "the router lists server 3", func(ctx context.Context) (bool, string) {
+	require.NoError(t, testbed.Until(ctx, waitTimeout, "the router lists server 3", func(ctx context.Context) (bool, string) {
 		out, err := s.Compose(ctx, "exec", "-T", "router", "/dsctl", "servers")
 		return regexp.MustCompile(`(?m)^ *3 `).MatchString(out), fmt.Sprint(out, err)
 	}))
@@ -40,14 +41,14 @@ func TestPublishedPorts(t *testing.T) {
 	parallelDockerTest(t)
 	for tlsPort, want := range map[string][]string{"": {"6379", "8400"}, "6390": {"6379", "8400", "6390"}} {
 		s, err := testbed.NewContainers(t.Context(), "..", "ds-e2e", "deploy/three-routers.yml", "deploy/fourth-server.yml")
-		must(t, err)
+		require.NoError(t, err)
 		s.Set("DS_TLS_PORT=" + tlsPort)
 		out, err := s.Compose(t.Context(), "config")
-		must(t, err)
+		require.NoError(t, err)
 		var config struct {
 			Services map[string]struct{ Ports []any }
 		}
-		must(t, yaml.Unmarshal([]byte(out), &config))
+		require.NoError(t, yaml.Unmarshal([]byte(out), &config))
 		for _, router := range []string{"router", "router-1", "router-2"} {
 			ports := config.Services[router].Ports
 			if len(ports) != len(want) {

@@ -14,6 +14,7 @@ import (
 	"github.com/testcontainers/testcontainers-go/network"
 
 	"github.com/distributedstorage/ds/chaos/schedule"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -36,8 +37,8 @@ func up(t *testing.T, flags ...string) *store {
 	m := &containerFactory{t: t, name: fmt.Sprintf("ds-e2e-%d-%08x", os.Getpid(), rand.Uint32())}
 	var err error
 	m.network, err = network.New(context.Background())
-	must(t, err)
-	t.Cleanup(func() { must(t, m.network.Remove(context.Background())) })
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, m.network.Remove(context.Background())) })
 
 	clients, ops := testbed.FreePort(), testbed.FreePort()
 	router := m.start(schedule.Router, routerImage, testcontainers.WithCmd(flags...), ports(map[string]netip.AddrPort{"6379/tcp": clients, "8400/tcp": ops}))
@@ -47,7 +48,7 @@ func up(t *testing.T, flags ...string) *store {
 		ids[s] = m.start(s, serverImage, testcontainers.WithCmd("--router=router:7400", fmt.Sprint("--number=", i))).GetContainerID()
 	}
 	c := testbed.AttachContainers(t.Context(), ids, clients.String(), ops.String())
-	t.Cleanup(func() { must(t, c.Destroy(context.Background())) })
+	t.Cleanup(func() { require.NoError(t, c.Destroy(context.Background())) })
 	return awaitInSync(t, c)
 }
 
@@ -64,9 +65,9 @@ func (m *containerFactory) start(service, image string, more ...testcontainers.C
 		if service == schedule.Router { // started first, so removed last
 			volumes = append(volumes, secret)
 		}
-		must(m.t, testcontainers.TerminateContainer(c, testcontainers.RemoveVolumes(volumes...), testcontainers.StopTimeout(0)))
+		require.NoError(m.t, testcontainers.TerminateContainer(c, testcontainers.RemoveVolumes(volumes...), testcontainers.StopTimeout(0)))
 	})
-	must(m.t, err)
+	require.NoError(m.t, err)
 	return c
 }
 

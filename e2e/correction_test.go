@@ -7,6 +7,7 @@ import (
 
 	"github.com/distributedstorage/ds/chaos/schedule"
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -17,18 +18,18 @@ func TestEarlyCorrection(t *testing.T) {
 	s := up(t)
 	s.runScenario(func(r *robustness.Run) {
 		s.takeDown(s.Kill, 1)
-		must(t, r.AwaitWrites(s.ctx, 30))
+		require.NoError(t, r.AwaitWrites(s.ctx, 30))
 		r.StopLoad()
-		must(t, testbed.Until(s.ctx, waitTimeout, "the last transactions have left the buffer", func(ctx context.Context) (bool, string) {
+		require.NoError(t, testbed.Until(s.ctx, waitTimeout, "the last transactions have left the buffer", func(ctx context.Context) (bool, string) {
 			c, err := testbed.QueryConverged(ctx, s.client)
 			return err == nil && c.Buffered == 0, fmt.Sprint(c, err)
 		}))
 		// Sixty keys cover every pair of servers, and each write must be acknowledged.
-		must(t, load.Fill(load.Options{Address: s.Clients, Databases: 1, ReadOnly: 60, MaxValue: 100}, r.Recorder))
+		require.NoError(t, load.Fill(load.Options{Address: s.Clients, Databases: 1, ReadOnly: 60, MaxValue: 100}, r.Recorder))
 		if c, err := testbed.QueryConverged(s.ctx, s.client); err != nil || c.Converged || c.Owed == 0 || c.Buffered != 0 {
 			t.Errorf("with pending hints: %+v, %v", c, err)
 		}
-		must(t, s.Start(s.ctx, schedule.Server(1)))
+		require.NoError(t, s.Start(s.ctx, schedule.Server(1)))
 		s.converged()
 		if s.counter(testbed.EarlyCorrections) == 0 {
 			t.Error("no early correction took place")
@@ -41,18 +42,18 @@ func TestLateCorrection(t *testing.T) {
 	parallelDockerTest(t)
 	s := up(t, "--sweep=compare")
 	const key = "key"
-	must(t, s.client.Set(s.ctx, key, "value", 0).Err())
+	require.NoError(t, s.client.Set(s.ctx, key, "value", 0).Err())
 	s.converged()
 	placement, err := robustness.QueryPlacement(s.ctx, s.Clients, map[int][]string{0: {key}})
-	must(t, err)
+	require.NoError(t, err)
 	for _, victim := range placement[load.Name(0, key)][:testbed.Replicas] { // the primary replica, then the other
 		t.Logf("server %d loses %s", victim, key)
 		s.takeDown(s.Stop, victim)
-		must(t, s.Containers.LoseKeys(s.ctx, schedule.Server(victim), 0, []string{key}))
-		must(t, s.Start(s.ctx, schedule.Server(victim)))
+		require.NoError(t, s.Containers.LoseKeys(s.ctx, schedule.Server(victim), 0, []string{key}))
+		require.NoError(t, s.Start(s.ctx, schedule.Server(victim)))
 		s.awaitReplicaKind(key, victim, "none") // DS WHY shows the loss without repairing it
 		before := s.counter(testbed.LateCorrections)
-		must(t, s.client.Get(s.ctx, key).Err())
+		require.NoError(t, s.client.Get(s.ctx, key).Err())
 		s.awaitReplicaKind(key, victim, "live")
 		if late := s.counter(testbed.LateCorrections) - before; late != 1 {
 			t.Errorf("%v late corrections, want 1", late)
@@ -64,7 +65,7 @@ func TestLateCorrection(t *testing.T) {
 // awaitReplicaKind waits until a server's replica of a key has the given kind.
 func (s *store) awaitReplicaKind(key string, server int, kind string) {
 	s.t.Helper()
-	must(s.t, testbed.Until(s.ctx, waitTimeout, "the replica is "+kind, func(ctx context.Context) (bool, string) {
+	require.NoError(s.t, testbed.Until(s.ctx, waitTimeout, "the replica is "+kind, func(ctx context.Context) (bool, string) {
 		why, err := testbed.QueryWhy(ctx, s.client, key)
 		for _, c := range why.Copies {
 			if c.Server == server && c.Kind != nil && *c.Kind == kind && !c.Owed {

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/test/doctest"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -21,19 +22,19 @@ import (
 func threeHosts(t *testing.T, home string) (clients, env []string) {
 	name, tools := fmt.Sprint("ds-hosts-", os.Getpid()), t.TempDir()
 	docker := func(args ...string) error { return command(waitTimeout, "docker", args...) }
-	must(t, docker("network", "create", name))
+	require.NoError(t, docker("network", "create", name))
 	t.Cleanup(func() {
-		must(t, command(waitTimeout, "sh", "-c", "of='-q -f name="+name+"-'; docker rm -f $(docker ps -a $of); docker volume rm $(docker volume ls $of); docker network rm "+name))
+		require.NoError(t, command(waitTimeout, "sh", "-c", "of='-q -f name="+name+"-'; docker rm -f $(docker ps -a $of); docker volume rm $(docker volume ls $of); docker network rm "+name))
 	})
 	for n := range 3 {
 		host, port := fmt.Sprint("host-", n), testbed.FreePort().String()
 		clients = append(clients, port)
-		must(t, os.Mkdir(filepath.Join(home, host), 0o700))
+		require.NoError(t, os.Mkdir(filepath.Join(home, host), 0o700))
 		// A placeholder: a server that cannot reach a router does nothing.
-		must(t, docker("run", "-d", "--name", name+"-"+host, "--network", name, "--network-alias", host, "-p", port+":6379",
+		require.NoError(t, docker("run", "-d", "--name", name+"-"+host, "--network", name, "--network-alias", host, "-p", port+":6379",
 			serverImage, "--number=0", "--router=127.0.0.1:9", "--ops=127.0.0.1:9"))
 	}
-	must(t, os.WriteFile(filepath.Join(home, "network.yml"), []byte(`version: "3.8"
+	require.NoError(t, os.WriteFile(filepath.Join(home, "network.yml"), []byte(`version: "3.8"
 services:
   router: {network_mode: "container:$HOST"}
   server: {network_mode: "container:$HOST"}
@@ -49,7 +50,7 @@ PATH=${PATH#*:}
 [ "$1" != compose ] || docker compose version >/dev/null 2>&1 || { shift; exec docker-compose "$@"; }
 exec docker "$@"`,
 	} {
-		must(t, doctest.Tool(tools, tool, line))
+		require.NoError(t, doctest.Tool(tools, tool, line))
 	}
 	return clients, append(os.Environ(), "HOME="+home, "PATH="+tools+":"+os.Getenv("PATH"))
 }
@@ -59,7 +60,7 @@ exec docker "$@"`,
 func TestSeveralHosts(t *testing.T) {
 	parallelDockerTest(t)
 	blocks, err := doctest.Blocks("..")
-	must(t, err)
+	require.NoError(t, err)
 	home := t.TempDir()
 	clients, env := threeHosts(t, home)
 	paste := func(b doctest.Block) {
@@ -68,7 +69,7 @@ func TestSeveralHosts(t *testing.T) {
 		defer cancel()
 		out, err := b.Paste(ctx, "..", env)
 		t.Logf("%s\n%s", b.Place, out)
-		must(t, err)
+		require.NoError(t, err)
 	}
 	blocks = slices.DeleteFunc(blocks, func(b doctest.Block) bool { return !b.Hosts() })
 	if len(blocks) != 2 {
@@ -78,17 +79,17 @@ func TestSeveralHosts(t *testing.T) {
 	paste(begin)
 
 	settings, err := os.ReadFile(filepath.Join(home, "ds", "router.env"))
-	must(t, err)
+	require.NoError(t, err)
 	_, password, _ := strings.Cut(string(settings), "DS_REQUIREPASS=")
 	replace := func(n int, before, value string) {
 		t.Helper()
 		c := redis.NewClient(&redis.Options{Addr: clients[n], Password: strings.TrimSpace(password)})
 		defer c.Close()
-		must(t, testbed.Until(context.Background(), waitTimeout, fmt.Sprintf("host %d has %q", n, before), func(ctx context.Context) (bool, string) {
+		require.NoError(t, testbed.Until(context.Background(), waitTimeout, fmt.Sprintf("host %d has %q", n, before), func(ctx context.Context) (bool, string) {
 			got, err := c.Get(ctx, "key").Result()
 			return got == before && (err == nil || err == redis.Nil), fmt.Sprint(got, err)
 		}))
-		must(t, c.Set(context.Background(), "key", value, 0).Err())
+		require.NoError(t, c.Set(context.Background(), "key", value, 0).Err())
 	}
 	replace(0, "", "first")
 	paste(doctest.Block{Place: "a loss", Text: `ssh -n host-0 "cd ds && docker compose kill"`})

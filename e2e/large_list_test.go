@@ -15,6 +15,7 @@ import (
 
 	"github.com/distributedstorage/ds/client"
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -29,11 +30,11 @@ func TestListLargerThanMemory(t *testing.T) {
 	}
 	ctx := context.Background()
 	c, err := testbed.NewContainers(ctx, "..", "ds-e2e", "e2e/testdata/small-memory.yml")
-	must(t, err)
-	t.Cleanup(func() { must(t, c.Destroy(ctx)) })
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, c.Destroy(ctx)) })
 	c.AddRouters()
 	c.Set("DS_ROUTER_MEMORY=512m")
-	must(t, c.Up(ctx))
+	require.NoError(t, c.Up(ctx))
 	s := largeList{awaitInSync(t, c)}
 
 	s.push(jobs)
@@ -49,7 +50,7 @@ func TestListLargerThanMemory(t *testing.T) {
 	s.dropPageCache()
 	before, began := s.diskUsage(), time.Now()
 	s.expectQuick(int64(1), "DEL", "queue")
-	must(t, testbed.Until(ctx, time.Minute, "the volumes have a quarter of the size of the jobs' replicas", func(context.Context) (bool, string) {
+	require.NoError(t, testbed.Until(ctx, time.Minute, "the volumes have a quarter of the size of the jobs' replicas", func(context.Context) (bool, string) {
 		used := s.diskUsage()
 		return used < jobs*len(jobBody(0))*testbed.Replicas/4, fmt.Sprint(used, " of ", before, " bytes")
 	}))
@@ -71,7 +72,7 @@ func (s largeList) push(count int) {
 		for n := first; n < min(first+jobBatch, count); n++ {
 			jobs = append(jobs, jobBody(n))
 		}
-		must(s.t, s.client.RPush(s.ctx, "queue", jobs...).Err())
+		require.NoError(s.t, s.client.RPush(s.ctx, "queue", jobs...).Err())
 	}
 	s.t.Logf("pushing takes %v", time.Since(began))
 }
@@ -81,7 +82,7 @@ func (s largeList) drain(jobs int) {
 	began := time.Now()
 	for n := 0; n < jobs; {
 		popped, err := s.client.LPopCount(s.ctx, "queue", jobBatch).Result()
-		must(s.t, err)
+		require.NoError(s.t, err)
 		for _, job := range popped {
 			if job != jobBody(n) {
 				s.t.Fatalf("job %d is %s", n, job)
@@ -109,14 +110,14 @@ func (s largeList) expectQuick(want any, command ...any) {
 // killLeader returns when another router serves, and the killed one has been started again.
 func (s largeList) killLeader() {
 	routers, err := testbed.QueryRouters(s.ctx, s.client)
-	must(s.t, err)
+	require.NoError(s.t, err)
 	number := slices.IndexFunc(routers, func(r client.Router) bool { return r.State == client.Leads })
 	leader := []string{"router", "router-1", "router-2"}[number]
-	must(s.t, s.Kill(s.ctx, leader))
-	must(s.t, s.client.Close())
+	require.NoError(s.t, s.Kill(s.ctx, leader))
+	require.NoError(s.t, s.client.Close())
 	s.client = load.Client(s.Clients, 0)
-	must(s.t, testbed.WaitInSync(s.ctx, s.client, testbed.Servers, waitTimeout))
-	must(s.t, s.Start(s.ctx, leader))
+	require.NoError(s.t, testbed.WaitInSync(s.ctx, s.client, testbed.Servers, waitTimeout))
+	require.NoError(s.t, s.Start(s.ctx, leader))
 }
 
 // volumes returns the directories of the servers' volumes on this machine.
@@ -126,7 +127,7 @@ func (s largeList) volumes() []string {
 		args = append(args, fmt.Sprint(s.Project, "_server-", n))
 	}
 	out, err := exec.Command("docker", args...).Output()
-	must(s.t, err)
+	require.NoError(s.t, err)
 	return strings.Fields(string(out))
 }
 
@@ -134,14 +135,14 @@ func (s largeList) volumes() []string {
 func (s largeList) dropPageCache() {
 	for _, dir := range s.volumes() {
 		const evict = `for file; do dd if="$file" iflag=nocache count=0 || [ ! -e "$file" ] || exit 1; done`
-		must(s.t, command(time.Minute, "find", dir, "-ignore_readdir_race", "-type", "f", "-exec", "sh", "-c", evict, "sh", "{}", "+"))
+		require.NoError(s.t, command(time.Minute, "find", dir, "-ignore_readdir_race", "-type", "f", "-exec", "sh", "-c", evict, "sh", "{}", "+"))
 	}
 }
 
 func (s largeList) diskUsage() (sum int) {
 	for _, dir := range s.volumes() {
 		used, err := testbed.DiskUsage(dir)
-		must(s.t, err)
+		require.NoError(s.t, err)
 		sum += used
 	}
 	return sum

@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // The limits that apply if DS_STREAM_ENTRIES or DS_LIST_JOBS is set. They need an idle machine.
@@ -95,7 +96,7 @@ func (s largeStream) fill(entries int) {
 			}
 			return nil
 		})
-		must(s.t, err)
+		require.NoError(s.t, err)
 	}
 }
 
@@ -121,10 +122,10 @@ func (s largeStream) readAtRandom(entries int) {
 
 // leavePending delivers entries to a group, which does not acknowledge them.
 func (s largeStream) leavePending(entries int) {
-	must(s.t, s.db.XGroupCreate(s.ctx, "events", "g", "0").Err())
+	require.NoError(s.t, s.db.XGroupCreate(s.ctx, "events", "g", "0").Err())
 	const batch = 500
 	for n := range entries / batch {
-		must(s.t, s.db.Do(s.ctx, "XREADGROUP", "GROUP", "g", n%7, "COUNT", batch, "STREAMS", "events", ">").Err())
+		require.NoError(s.t, s.db.Do(s.ctx, "XREADGROUP", "GROUP", "g", n%7, "COUNT", batch, "STREAMS", "events", ">").Err())
 	}
 	if pending, err := s.db.XPending(s.ctx, "events", "g").Result(); err != nil || int(pending.Count) != entries/batch*batch {
 		s.t.Errorf("XPENDING: %v, %v", pending, err)

@@ -56,10 +56,3 @@ func needDocker(t *testing.T) {
 		t.Skip("skipped: make test-e2e builds the images and runs this test")
 	}
 }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}

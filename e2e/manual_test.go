@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/test/doctest"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -32,7 +33,7 @@ func TestDocumentedCommands(t *testing.T) {
 	parallelDockerTest(t)
 	ctx := context.Background()
 	blocks, err := doctest.Blocks("..")
-	must(t, err)
+	require.NoError(t, err)
 	u := newUser(t)
 	u.paste("deploy/up.sh")
 	u.healthy()
@@ -41,7 +42,7 @@ func TestDocumentedCommands(t *testing.T) {
 			continue
 		}
 		if strings.Contains(b.Text, "restore -") {
-			must(t, u.client().FlushAll(ctx).Err())
+			require.NoError(t, u.client().FlushAll(ctx).Err())
 		}
 		u.run(b)
 		if err := testbed.WaitConverged(ctx, u.client(), time.Now(), waitTimeout); err != nil {
@@ -57,21 +58,21 @@ func TestDocumentedCommands(t *testing.T) {
 func newUser(t *testing.T) *user {
 	ctx := context.Background()
 	u := &user{t: t, dir: t.TempDir()}
-	must(t, command(waitTimeout, "cp", "-r", "../deploy", "../docker-compose.yml", u.dir))
+	require.NoError(t, command(waitTimeout, "cp", "-r", "../deploy", "../docker-compose.yml", u.dir))
 	project, err := testbed.NewContainers(ctx, u.dir, "ds-e2e") // only to allocate ports and clean up
-	must(t, err)
-	t.Cleanup(func() { must(t, project.Destroy(ctx)) })
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, project.Destroy(ctx)) })
 	u.project, u.clients = project.Project, project.Clients
 	clients, ops := port(project.Clients), port(project.Ops)
-	must(t, os.WriteFile(filepath.Join(u.dir, ".env"),
+	require.NoError(t, os.WriteFile(filepath.Join(u.dir, ".env"),
 		fmt.Appendf(nil, "COMPOSE_PROJECT_NAME=%s\nDS_PORT=%s\nDS_OPS_PORT=%s\nDS_HEALTH_INTERVAL=1s\n", u.project, clients, ops), 0o600))
 
 	tools := t.TempDir()
 	cli, err := exec.LookPath("redis-cli")
-	must(t, err)
-	must(t, doctest.Tool(tools, "redis-cli", "exec "+cli+" -p "+clients+` "$@"`))
-	must(t, doctest.Tool(tools, "make", "")) // the images exist
-	must(t, doctest.Tool(filepath.Join(u.dir, "deploy"), "images.sh", ""))
+	require.NoError(t, err)
+	require.NoError(t, doctest.Tool(tools, "redis-cli", "exec "+cli+" -p "+clients+` "$@"`))
+	require.NoError(t, doctest.Tool(tools, "make", "")) // the images exist
+	require.NoError(t, doctest.Tool(filepath.Join(u.dir, "deploy"), "images.sh", ""))
 	// docker-compose 1.29.2 times out after 60 s, which is too short on a busy host.
 	u.env = append(os.Environ(), "PATH="+tools+":"+os.Getenv("PATH"), "COMPOSE_HTTP_TIMEOUT=300")
 	return u
@@ -86,7 +87,7 @@ func (u *user) run(b doctest.Block) {
 	ctx, cancel := testbed.WithTimeout(context.Background(), 2*waitTimeout)
 	defer cancel()
 	out, err := b.Paste(ctx, u.dir, u.env)
-	must(u.t, err)
+	require.NoError(u.t, err)
 	u.t.Logf("%s\n%s\n%s", b.Place, b.Text, out)
 }
 
@@ -100,7 +101,7 @@ func (u *user) healthy() {
 func (u *user) client() *redis.Client {
 	u.t.Helper()
 	settings, err := os.ReadFile(filepath.Join(u.dir, ".env"))
-	must(u.t, err)
+	require.NoError(u.t, err)
 	_, password, _ := strings.Cut(string(settings), "DS_REQUIREPASS='")
 	password, _, _ = strings.Cut(password, "'")
 	if file, err := os.ReadFile(filepath.Join(u.dir, "password")); err == nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/chaos/schedule"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // Many clients write and read values of the default maximum size (--max-value), also while a server is down
@@ -42,7 +43,7 @@ func TestLongestValues(t *testing.T) {
 	s.takeDown(s.Kill, 1)
 	round('b')
 	round('c') // the journal must replace the earlier values
-	must(t, s.Start(s.ctx, schedule.Server(1)))
+	require.NoError(t, s.Start(s.ctx, schedule.Server(1)))
 	s.converged()
 	s.expectNoneDied()
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -38,7 +39,7 @@ func TestRelease(t *testing.T) {
 		return out
 	}
 	here, err := filepath.Abs(".")
-	must(t, err)
+	require.NoError(t, err)
 	do("git clone -q '" + filepath.Dir(here) + "' source; echo >source/deploy/images.sh") // the images exist
 	for _, step := range []struct{ refusal, remedy string }{
 		{"remove the -dev suffix", "sed -i 's/^const Release = .*/const Release = \"" + version + "\"/' internal/sys/build/version.go"},
@@ -59,9 +60,9 @@ func TestRelease(t *testing.T) {
 		defer do("docker rmi " + images)
 		do("mkdir alone; cp one/compose.yml alone/docker-compose.yml")
 		s, err := testbed.NewContainers(t.Context(), filepath.Join(dir, "alone"), "ds-release")
-		must(t, err)
-		defer func() { must(t, s.Destroy(context.Background())) }()
-		must(t, s.Up(t.Context()))
+		require.NoError(t, err)
+		defer func() { require.NoError(t, s.Destroy(context.Background())) }()
+		require.NoError(t, s.Up(t.Context()))
 		awaitServing(t, s.Clients, "")
 	})
 	// container runs a program in an image that script produces, which contains only the release.
@@ -96,7 +97,7 @@ func awaitServing(t *testing.T, addr, password string) {
 	t.Helper()
 	client := redis.NewClient(&redis.Options{Addr: addr, Password: password})
 	defer client.Close()
-	must(t, testbed.Retry(t.Context(), waitTimeout, "the store serves", func(ctx context.Context) error {
+	require.NoError(t, testbed.Retry(t.Context(), waitTimeout, "the store serves", func(ctx context.Context) error {
 		return client.Set(ctx, "key", "value", time.Hour).Err()
 	}))
 	if value, err := client.Get(t.Context(), "key").Result(); value != "value" {

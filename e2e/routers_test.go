@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/chaos/schedule"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -15,14 +16,14 @@ func TestThreeRouters(t *testing.T) {
 	s.runScenario(func(r *robustness.Run) {
 		r.StopLoad()
 		s.AddRouters()
-		must(t, s.Up(s.ctx))
+		require.NoError(t, s.Up(s.ctx))
 		r.Store = robustness.Services{Controller: s, Address: s.Clients, Routers: schedule.Routers}
 		r.StartLoad(s.ctx)
 		for _, router := range schedule.Routers {
-			must(t, testbed.WaitInSync(s.ctx, s.client, testbed.Servers, waitTimeout))
-			must(t, s.Kill(s.ctx, router))
-			must(t, r.AwaitWrites(s.ctx, 20))
-			must(t, s.Start(s.ctx, router))
+			require.NoError(t, testbed.WaitInSync(s.ctx, s.client, testbed.Servers, waitTimeout))
+			require.NoError(t, s.Kill(s.ctx, router))
+			require.NoError(t, r.AwaitWrites(s.ctx, 20))
+			require.NoError(t, s.Start(s.ctx, router))
 		}
 	})
 }

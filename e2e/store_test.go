@@ -10,6 +10,7 @@ import (
 	"github.com/distributedstorage/ds/chaos/schedule"
 	"github.com/distributedstorage/ds/client"
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -30,9 +31,9 @@ func compose(t *testing.T, overrides ...string) *store {
 	t.Helper()
 	ctx := context.Background()
 	c, err := testbed.NewContainers(ctx, "..", "ds-e2e", overrides...)
-	must(t, err)
-	t.Cleanup(func() { must(t, c.Destroy(ctx)) })
-	must(t, c.Up(ctx))
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, c.Destroy(ctx)) })
+	require.NoError(t, c.Up(ctx))
 	return awaitInSync(t, c)
 }
 
@@ -48,7 +49,7 @@ func awaitInSync(t *testing.T, c *testbed.Containers) *store {
 			}
 		}
 	})
-	must(t, testbed.WaitInSync(s.ctx, s.client, testbed.Servers, waitTimeout))
+	require.NoError(t, testbed.WaitInSync(s.ctx, s.client, testbed.Servers, waitTimeout))
 	return s
 }
 
@@ -63,26 +64,26 @@ func (s *store) runScenario(inject func(r *robustness.Run)) {
 		Traffic:   load.Traffic{Backlog: 200, Pause: 200 * time.Millisecond},
 		Logf:      s.t.Logf,
 	}.Run(s.ctx)
-	must(s.t, err)
+	require.NoError(s.t, err)
 }
 
 // takeDown stops a server, and waits until the router reports it down.
 func (s *store) takeDown(how func(context.Context, string) error, server int) {
 	s.t.Helper()
-	must(s.t, how(s.ctx, schedule.Server(server)))
-	must(s.t, testbed.WaitForStates(s.ctx, s.client, map[int]string{server: client.Away}, waitTimeout))
+	require.NoError(s.t, how(s.ctx, schedule.Server(server)))
+	require.NoError(s.t, testbed.WaitForStates(s.ctx, s.client, map[int]string{server: client.Away}, waitTimeout))
 }
 
 func (s *store) converged() {
 	s.t.Helper()
-	must(s.t, testbed.WaitConverged(s.ctx, s.client, time.Now(), waitTimeout))
+	require.NoError(s.t, testbed.WaitConverged(s.ctx, s.client, time.Now(), waitTimeout))
 }
 
 // counter returns a counter from the router's /metrics.
 func (s *store) counter(name string) float64 {
 	s.t.Helper()
 	var m testbed.Metrics
-	must(s.t, testbed.Retry(s.ctx, waitTimeout, "the router has metrics", func(ctx context.Context) (err error) {
+	require.NoError(s.t, testbed.Retry(s.ctx, waitTimeout, "the router has metrics", func(ctx context.Context) (err error) {
 		m, err = testbed.ScrapeMetrics(ctx, s.Ops)
 		return err
 	}))

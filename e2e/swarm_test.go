@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/test/doctest"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -30,22 +31,22 @@ func TestSwarm(t *testing.T) {
 	joinedSwarm = docker("swarm", "init", "--advertise-addr", "127.0.0.1") == nil || joinedSwarm
 	t.Parallel()
 	text, err := os.ReadFile("../deploy/swarm.yml")
-	must(t, err)
+	require.NoError(t, err)
 	name, port := fmt.Sprint("ds-e2e-", os.Getpid()), testbed.FreePort()
 	stack := strings.NewReplacer("ds-key", name, "labels.ds ", "labels."+name+" ").Replace(multiHostSettings.ReplaceAllString(string(text), ""))
 	stack = strings.Replace(stack, `["router-1:/data"]`, fmt.Sprintf("[\"router-1:/data\"]\n    ports: [{target: 6379, published: %d, mode: host}]", port.Port()), 1)
 	dir := t.TempDir()
 	file, key := filepath.Join(dir, "stack.yml"), filepath.Join(dir, "key")
-	must(t, os.WriteFile(file, []byte(stack), 0o600))
-	must(t, os.WriteFile(key, []byte(strings.Repeat("secret", 5)+"\nrequirepass word\n"), 0o600))
-	must(t, docker("secret", "create", name, key))
+	require.NoError(t, os.WriteFile(file, []byte(stack), 0o600))
+	require.NoError(t, os.WriteFile(key, []byte(strings.Repeat("secret", 5)+"\nrequirepass word\n"), 0o600))
+	require.NoError(t, docker("secret", "create", name, key))
 	t.Cleanup(func() { removeStack(t, name) })
-	must(t, docker("stack", "deploy", "--resolve-image", "never", "-c", file, name))
+	require.NoError(t, docker("stack", "deploy", "--resolve-image", "never", "-c", file, name))
 
 	client := redis.NewClient(&redis.Options{Addr: port.String(), Password: "word"})
 	t.Cleanup(func() { client.Close() })
-	must(t, testbed.WaitInSync(context.Background(), client, testbed.Servers, waitTimeout))
-	must(t, client.Set(context.Background(), "key", "value", 0).Err())
+	require.NoError(t, testbed.WaitInSync(context.Background(), client, testbed.Servers, waitTimeout))
+	require.NoError(t, client.Set(context.Background(), "key", "value", 0).Err())
 	refusesWithoutPassword(t, port.String())
 
 	if os.Getenv("DS_SWARM_UPDATE") != "" { // it takes two minutes
@@ -53,11 +54,11 @@ func TestSwarm(t *testing.T) {
 	}
 
 	label := func(change string) {
-		must(t, command(waitTimeout, "sh", "-c", "docker node update "+change+" $(docker info -f '{{.Swarm.NodeID}}')"))
+		require.NoError(t, command(waitTimeout, "sh", "-c", "docker node update "+change+" $(docker info -f '{{.Swarm.NodeID}}')"))
 	}
 	label("--label-add " + name + "=3")
 	defer label("--label-rm " + name)
-	must(t, testbed.WaitInSync(context.Background(), client, testbed.Servers+1, waitTimeout))
+	require.NoError(t, testbed.WaitInSync(context.Background(), client, testbed.Servers+1, waitTimeout))
 	if plan, err := testbed.Resize(context.Background(), client, "4 PLAN"); err != nil || plan.Left != 512 || plan.Waits != "" {
 		t.Errorf("unexpected plan for a fourth server: %+v, %v", plan, err)
 	}
@@ -67,7 +68,7 @@ func TestSwarm(t *testing.T) {
 // service asynchronously, and until then refuses to remove the network and volumes that they use.
 func removeStack(t *testing.T, name string) {
 	retry := func(goal, script string) {
-		must(t, testbed.Retry(context.Background(), waitTimeout, goal, func(context.Context) error {
+		require.NoError(t, testbed.Retry(context.Background(), waitTimeout, goal, func(context.Context) error {
 			return command(waitTimeout, "sh", "-c", script, "sh", name)
 		}))
 	}
@@ -80,15 +81,15 @@ func removeStack(t *testing.T, name string) {
 func updateStack(t *testing.T, client *redis.Client, stack, file string) {
 	// This dsctl runs in a container of router 1 or, while that is replaced, of router 0.
 	bin := t.TempDir()
-	must(t, doctest.Tool(bin, "dsctl", fmt.Sprintf(
+	require.NoError(t, doctest.Tool(bin, "dsctl", fmt.Sprintf(
 		`exec docker exec "$({ docker ps -q -f name=%s_router-1; docker ps -q -f name=%[1]s_router-0; } | head -1)" /dsctl "$@"`, stack)))
-	must(t, command(waitTimeout, filepath.Join(bin, "dsctl"), "--timeout", "1m", "routers", "lead", "1"))
-	must(t, command(10*time.Minute, "env", "PATH="+bin+":"+os.Getenv("PATH"), "DS_ROUTER_MEMORY=2g", "DS_SERVER_MEMORY=2g",
+	require.NoError(t, command(waitTimeout, filepath.Join(bin, "dsctl"), "--timeout", "1m", "routers", "lead", "1"))
+	require.NoError(t, command(10*time.Minute, "env", "PATH="+bin+":"+os.Getenv("PATH"), "DS_ROUTER_MEMORY=2g", "DS_SERVER_MEMORY=2g",
 		"../deploy/swarm-update.sh", stack, file, "--resolve-image", "never"))
 
 	out, err := exec.Command("sh", "-c", `docker inspect -f '{{.State.StartedAt}} {{index .Config.Labels "com.docker.swarm.service.name"}} {{.HostConfig.Memory}}' \
 		$(docker ps -q -f name=`+stack+`_) | sort | cut -d ' ' -f 2-`).Output()
-	must(t, err)
+	require.NoError(t, err)
 	var want string
 	for _, service := range []string{"server-0", "server-1", "server-2", "router-0", "router-2", "router-1"} {
 		want += fmt.Sprintf("%s_%s %d\n", stack, service, 2<<30)
@@ -96,6 +97,6 @@ func updateStack(t *testing.T, client *redis.Client, stack, file string) {
 	if string(out) != want {
 		t.Errorf("the containers and their limits, the oldest first:\n%swant:\n%s", out, want)
 	}
-	must(t, testbed.WaitInSync(t.Context(), client, testbed.Servers, waitTimeout))
-	must(t, client.Get(t.Context(), "key").Err())
+	require.NoError(t, testbed.WaitInSync(t.Context(), client, testbed.Servers, waitTimeout))
+	require.NoError(t, client.Get(t.Context(), "key").Err())
 }

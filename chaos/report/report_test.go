@@ -10,6 +10,7 @@ import (
 	"github.com/distributedstorage/ds/chaos/account"
 	"github.com/distributedstorage/ds/chaos/timeline"
 	"github.com/distributedstorage/ds/internal/test/check"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 const second = int64(1e9)
@@ -36,9 +37,7 @@ func TestPage(t *testing.T) {
 	bad.Findings = make([]check.Finding, findingsShown+3)
 	bad.Findings[0] = check.Finding{Rule: check.NoLoss, Key: "0/k<1>", Reason: "gone"}
 	files, err := Write(folder, []*account.Scenario{played(), bad, {Name: "none", Fault: "no disk"}}, "make chaos SEED=7")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	text := read(t, files[1])
 	for _, want := range []string{
 		"<title>Chaos: failed, seed 7</title>", "make chaos SEED=7", "0/k&lt;1&gt;: gone", "and 3 more", "no disk", "11\u2009000", "one &lt;server&gt;",
@@ -60,13 +59,9 @@ func TestPage(t *testing.T) {
 
 func TestJSONIsTheSame(t *testing.T) {
 	files, err := Write(t.TempDir(), []*account.Scenario{played()}, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var back []account.Scenario
-	if err := json.Unmarshal([]byte(read(t, files[0])), &back); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, json.Unmarshal([]byte(read(t, files[0])), &back))
 	if len(back) != 1 || back[0].Acknowledged != 11_000 || len(back[0].Course.Bands) != 1 || back[0].Classes[0].P99 != 30 {
 		t.Fatalf("%+v", back)
 	}
@@ -75,9 +70,7 @@ func TestJSONIsTheSame(t *testing.T) {
 func read(t *testing.T, path string) string {
 	t.Helper()
 	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return string(b)
 }
 

@@ -4,14 +4,14 @@ import (
 	"reflect"
 	"testing"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func plan(t *testing.T, name string, seed uint64) Plan {
 	t.Helper()
 	p, err := New(name, seed, 3, time.Minute)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	return p
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/router"
 	"github.com/distributedstorage/ds/internal/router/raftcore"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -20,7 +21,7 @@ func (s *store) startAlone(n int) *router.Router {
 	cfg := s.cfg[n].Router
 	cfg.Alone, cfg.Core.Adopt, cfg.Metrics = true, true, nil
 	r := router.New(cfg)
-	must(s.t, r.Start(s.t.Context()))
+	require.NoError(s.t, r.Start(s.t.Context()))
 	s.t.Cleanup(r.TurnOff)
 	return r
 }
@@ -48,7 +49,7 @@ func TestStalePairIsFenced(t *testing.T) {
 		s.start(n)
 	}
 	for _, n := range []int{a, b} {
-		must(t, testbed.Until(t.Context(), waitTimeout, "the stale router is fenced", func(context.Context) (bool, string) {
+		require.NoError(t, testbed.Until(t.Context(), waitTimeout, "the stale router is fenced", func(context.Context) (bool, string) {
 			reason := fmt.Sprint(s.routers[n].Healthy())
 			return strings.Contains(reason, fmt.Sprintf("router %d has continued the store with --alone", last)), reason
 		}))

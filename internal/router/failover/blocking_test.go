@@ -7,6 +7,8 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // Blocking commands work through a follower's proxy, and a leader that steps down releases its waiters.
@@ -28,9 +30,9 @@ func TestBlockedClients(t *testing.T) {
 	awaitBlocked(1)
 	_, proxied, _ := s.command(follower, "PING\r\nBRPOPLPUSH jobs taken 0\r\nBLPOP jobs 0")
 	awaitBlocked(2)
-	must(t, gone.(*net.TCPConn).Close())
+	require.NoError(t, gone.(*net.TCPConn).Close())
 	awaitBlocked(1)
-	must(t, db.LPush(t.Context(), "jobs", "a").Err())
+	require.NoError(t, db.LPush(t.Context(), "jobs", "a").Err())
 	reply := make([]byte, len("$1\r\na\r\n"))
 	if _, err := io.ReadFull(proxied, reply); err != nil || string(reply) != "$1\r\na\r\n" {
 		t.Fatalf("got %q, %v", reply, err)

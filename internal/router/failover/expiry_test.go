@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/router/raftcore"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -23,9 +24,9 @@ func TestTTLDoesNotGrowAtFailover(t *testing.T) {
 	next := (lead + 1) % raftcore.Members
 	s.stop(next)
 	c := s.client(lead)
-	must(t, c.Set(t.Context(), "key", "value", ttl).Err())
+	require.NoError(t, c.Set(t.Context(), "key", "value", ttl).Err())
 	set := time.Now()
-	must(t, testbed.Until(t.Context(), waitTimeout, "the entry is old", func(ctx context.Context) (bool, string) {
+	require.NoError(t, testbed.Until(t.Context(), waitTimeout, "the entry is old", func(ctx context.Context) (bool, string) {
 		left := c.PTTL(ctx, "key").Val()
 		return left > 0 && left < ttl-downtime, fmt.Sprint(left)
 	}))
@@ -61,7 +62,7 @@ func TestExpiredEventsAfterLeadershipTransfer(t *testing.T) {
 	s.awaitWrite(lead)
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
-	must(t, s.client(lead).ConfigSet(ctx, "notify-keyspace-events", "Ex").Err())
+	require.NoError(t, s.client(lead).ConfigSet(ctx, "notify-keyspace-events", "Ex").Err())
 	for ttl := time.Second; ; ttl *= 2 { // until the TTL outlasts the transfer
 		var keys []string
 		tx := s.client(lead).TxPipeline()
@@ -74,16 +75,16 @@ func TestExpiredEventsAfterLeadershipTransfer(t *testing.T) {
 			keys = append(keys, text, hash)
 		}
 		_, err := tx.Exec(ctx)
-		must(t, err)
+		require.NoError(t, err)
 		lead = (lead + 1) % raftcore.Members
 		s.handOver(lead)
 		c := s.client(lead)
 		events := c.Subscribe(ctx, "__keyevent@0__:expired")
 		defer events.Close()
 		_, err = events.Receive(ctx)
-		must(t, err)
+		require.NoError(t, err)
 		left, err := c.Exists(ctx, "first").Result()
-		if must(t, err); left == 1 {
+		if require.NoError(t, err); left == 1 {
 			wantOneEventEach(ctx, t, c, events, keys)
 			return
 		}
@@ -109,6 +110,6 @@ func wantOneEventEach(ctx context.Context, t *testing.T, c *redis.Client, events
 	for _, key := range keys {
 		await(key)
 	}
-	must(t, c.Set(ctx, "last", 1, time.Millisecond).Err())
+	require.NoError(t, c.Set(ctx, "last", 1, time.Millisecond).Err())
 	await("last")
 }

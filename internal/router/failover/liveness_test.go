@@ -19,6 +19,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/ops/health"
 	"github.com/distributedstorage/ds/internal/router/raftcore"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // awaitServing waits until all routers pass the check of /serving, and returns the leader and the followers.
@@ -35,14 +36,14 @@ func (s *store) awaitServing() (lead, a, b int) {
 func (s *store) command(n int, line string) (net.Conn, *bufio.Reader, string) {
 	s.t.Helper()
 	conn, err := net.Dial("tcp", s.cfg[n].Router.Clients)
-	must(s.t, err)
+	require.NoError(s.t, err)
 	s.t.Cleanup(func() { conn.Close() })
-	must(s.t, conn.SetDeadline(time.Now().Add(waitTimeout)))
+	require.NoError(s.t, conn.SetDeadline(time.Now().Add(waitTimeout)))
 	_, err = fmt.Fprint(conn, line, "\r\n")
-	must(s.t, err)
+	require.NoError(s.t, err)
 	in := bufio.NewReader(conn)
 	reply, err := in.ReadString('\n')
-	must(s.t, err)
+	require.NoError(s.t, err)
 	return conn, in, strings.TrimSpace(reply)
 }
 
@@ -136,7 +137,7 @@ func TestIsolatedRouterRefusesConnections(t *testing.T) {
 	if err, rep := r.Answers(t.Context()), r.Report(t.Context(), false); err == nil || rep.Level != health.Failing {
 		t.Errorf("without a quorum the probe gives %v, and the status is %q", err, rep.Level)
 	}
-	must(t, r.Healthy()) // Swarm must go on resolving its name
+	require.NoError(t, r.Healthy()) // Swarm must go on resolving its name
 	s.start(a)
 	s.awaitWrite(lead)
 }
@@ -189,7 +190,7 @@ func TestStuckClientDoesNotDelayAHandover(t *testing.T) {
 	s := start(t)
 	lead, next, _ := s.awaitServing()
 	s.awaitWrite(lead)
-	must(t, s.client(lead).Set(t.Context(), "page", strings.Repeat("v", 20_000), 0).Err())
+	require.NoError(t, s.client(lead).Set(t.Context(), "page", strings.Repeat("v", 20_000), 0).Err())
 	s.command(lead, strings.Repeat("GET page\r\n", 1000)) // and never reads the replies
 	l := s.routers[lead].currentLeadership()
 	began := time.Now()

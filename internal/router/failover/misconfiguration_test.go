@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/distributedstorage/ds/internal/router"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -27,11 +28,11 @@ func TestMisconfigurationIsLogged(t *testing.T) {
 			for n := range s.routers {
 				s.stop(n)
 			}
-			must(t, os.RemoveAll(s.cfg[2].Router.Data))
+			require.NoError(t, os.RemoveAll(s.cfg[2].Router.Data))
 			cfg := s.cfg[2].Router
 			cfg.Metrics = nil
 			alone := router.New(cfg)
-			must(t, alone.Start(t.Context()))
+			require.NoError(t, alone.Start(t.Context()))
 			alone.TurnOff()
 		},
 	} {
@@ -43,7 +44,7 @@ func TestMisconfigurationIsLogged(t *testing.T) {
 			for n := range s.routers {
 				s.start(n)
 			}
-			must(t, testbed.Until(t.Context(), waitTimeout, "router 2 says so", func(context.Context) (bool, string) {
+			require.NoError(t, testbed.Until(t.Context(), waitTimeout, "router 2 says so", func(context.Context) (bool, string) {
 				return seen.FilterMessageSnippet(says).Len() > 0, "it does not"
 			}))
 		})

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // The error of withLeader names the cause that lasted, even if the deadline interrupts the last attempt.
@@ -53,13 +55,13 @@ func TestErrorAfterTheLeaderStopsReplying(t *testing.T) {
 // connectPair returns both ends of a connection.
 func connectPair(t *testing.T) (near, far *net.TCPConn) {
 	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	must(t, err)
+	require.NoError(t, err)
 	defer l.Close()
 	far, err = net.DialTCP("tcp", nil, l.Addr().(*net.TCPAddr))
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { far.Close() })
 	near, err = l.AcceptTCP()
-	must(t, err)
+	require.NoError(t, err)
 	return near, far
 }
 
@@ -76,7 +78,7 @@ func TestProxyToFrozenLeaderEnds(t *testing.T) {
 		go func() { r.proxy(conn, to, 1); r.tasks.Wait(); close(ended) }()
 		_, _ = client.Write([]byte{1})
 		_, err := io.CopyN(io.Discard, leader, 1)
-		must(t, err)
+		require.NoError(t, err)
 		if c := map[string]net.Conn{"client": client, "leader": leader}[sender]; c != nil {
 			go c.Write(make([]byte, 32<<20)) // more than the sockets hold
 		}

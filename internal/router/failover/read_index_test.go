@@ -6,13 +6,15 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // confirmedRounds returns the number of ReadIndex rounds that raft has confirmed, over all routers.
 func (s *store) confirmedRounds() (n uint64) {
 	for i := range s.cfg {
 		families, err := s.cfg[i].Router.Metrics.(*prometheus.Registry).Gather()
-		must(s.t, err)
+		require.NoError(s.t, err)
 		for _, f := range families {
 			if f.GetName() == "ds_beat_seconds" {
 				n += f.GetMetric()[0].GetHistogram().GetSampleCount()

@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/sys/certs"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -18,9 +19,9 @@ func TestClientsGetErrorWithoutLeader(t *testing.T) {
 	dir := t.TempDir()
 	in := func(name string) string { return filepath.Join(dir, name) }
 	_, err := certs.Generate(dir, []string{"127.0.0.1"})
-	must(t, err)
+	require.NoError(t, err)
 	secure, err := certs.Client(in(certs.CAFile), "", "")
-	must(t, err)
+	require.NoError(t, err)
 	s := prepare(t)
 	c := &s.cfg[1].Router
 	c.TLSPort, c.TLS = testbed.FreePort().String(), certs.Files{Cert: in(certs.CertFile), Key: in(certs.KeyFile)}
@@ -32,6 +33,6 @@ func TestClientsGetErrorWithoutLeader(t *testing.T) {
 		if err == nil || !strings.HasPrefix(err.Error(), "LOADING no router leads") {
 			t.Errorf("%s says %v", address, err)
 		}
-		must(t, client.Close())
+		require.NoError(t, client.Close())
 	}
 }

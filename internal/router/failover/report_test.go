@@ -9,6 +9,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/ops/health"
 	"github.com/distributedstorage/ds/internal/sys/build"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -47,7 +48,7 @@ func TestReportShowsRoutersAndFailover(t *testing.T) {
 	if !slices.ContainsFunc(rep.News, func(e health.Event) bool { return e.Text == want && e.Kind == health.Failover }) {
 		t.Errorf("events %+v lack %q", rep.News, want)
 	}
-	must(t, testbed.Until(t.Context(), waitTimeout, "the new leader knows the servers' details", func(ctx context.Context) (bool, string) {
+	require.NoError(t, testbed.Until(t.Context(), waitTimeout, "the new leader knows the servers' details", func(ctx context.Context) (bool, string) {
 		server := s.routers[follower].Report(ctx, false).Servers[0]
 		return server.Version == build.Release && server.Address != "" && server.Bytes != nil, fmt.Sprintf("%+v", server)
 	}))
@@ -60,7 +61,7 @@ func TestReportDuringLossOfQuorum(t *testing.T) {
 	lead, a, b := s.awaitServing()
 	s.stop(a)
 	s.stop(b)
-	must(t, testbed.Until(t.Context(), waitTimeout, "the report says that there is no leader", func(ctx context.Context) (bool, string) {
+	require.NoError(t, testbed.Until(t.Context(), waitTimeout, "the report says that there is no leader", func(ctx context.Context) (bool, string) {
 		rep := s.routers[lead].Report(ctx, false)
 		if strings.Contains(rep.About, "abandoned") {
 			t.Errorf("%s: %s", rep.Say, rep.About)
@@ -75,7 +76,7 @@ func (s *store) awaitAllReport(level health.Level, say string) {
 		if r == nil {
 			continue
 		}
-		must(s.t, testbed.Until(s.t.Context(), waitTimeout, fmt.Sprintf("router %d says %q", n, say), func(ctx context.Context) (bool, string) {
+		require.NoError(s.t, testbed.Until(s.t.Context(), waitTimeout, fmt.Sprintf("router %d says %q", n, say), func(ctx context.Context) (bool, string) {
 			rep := r.Report(ctx, true)
 			return rep.Level == level && rep.Say == say && len(rep.Servers) == 3, fmt.Sprintf("%+v", rep.Verdict)
 		}))

@@ -19,6 +19,7 @@ import (
 	"github.com/distributedstorage/ds/internal/router"
 	"github.com/distributedstorage/ds/internal/router/raftcore"
 	"github.com/distributedstorage/ds/internal/server"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -50,7 +51,7 @@ func (s *store) run() {
 	}
 	for n := range 3 {
 		r := server.New(server.Config{Server: config.Server{Router: strings.Join(dial, ","), SecretFile: s.cfg[0].Router.SecretFile, Number: placement.Server(n), Data: filepath.Join(s.dir, fmt.Sprint("server", n))}})
-		must(s.t, r.Start(s.t.Context()))
+		require.NoError(s.t, r.Start(s.t.Context()))
 		s.t.Cleanup(r.TurnOff)
 	}
 }
@@ -72,17 +73,10 @@ func prepare(t *testing.T) *store {
 	return s
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func (s *store) start(n int) {
 	s.cfg[n].Router.Metrics = prometheus.NewRegistry()
 	r := New(s.cfg[n])
-	must(s.t, r.Start(s.t.Context()))
+	require.NoError(s.t, r.Start(s.t.Context()))
 	s.routers[n] = r
 	s.t.Cleanup(r.TurnOff)
 }
@@ -141,7 +135,7 @@ func TestLeadershipTransfer(t *testing.T) {
 	s := start(t)
 	lead := s.leader()
 	to := (lead + 1) % raftcore.Members
-	must(t, s.client(lead).Do(t.Context(), "DS", "LEAD", to).Err())
+	require.NoError(t, s.client(lead).Do(t.Context(), "DS", "LEAD", to).Err())
 	if next := s.leaderAfter(lead); next != to {
 		t.Errorf("router %d leads, not %d", next, to)
 	}
@@ -154,7 +148,7 @@ func TestLagMetric(t *testing.T) {
 	lead := s.leader()
 	down := (lead + 1) % raftcore.Members
 	s.stop(down)
-	must(t, testbed.Until(t.Context(), waitTimeout, "the stopped router is reported as down", func(context.Context) (bool, string) {
+	require.NoError(t, testbed.Until(t.Context(), waitTimeout, "the stopped router is reported as down", func(context.Context) (bool, string) {
 		n := s.lagMetric(lead, down)
 		return n == -1, fmt.Sprint("it lacks ", n)
 	}))
@@ -167,7 +161,7 @@ func TestLagMetric(t *testing.T) {
 func (s *store) lagMetric(lead, of int) float64 {
 	s.t.Helper()
 	families, err := s.cfg[lead].Router.Metrics.(*prometheus.Registry).Gather()
-	must(s.t, err)
+	require.NoError(s.t, err)
 	for _, f := range families {
 		if f.GetName() == "ds_router_lacks_entries" {
 			return f.GetMetric()[of].GetGauge().GetValue()
@@ -197,8 +191,8 @@ func TestSettingsSurviveFailover(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	lead := s.leader()
-	must(t, s.client(lead).ConfigSet(t.Context(), "timeout", "1000").Err())
-	must(t, s.client(lead).Set(t.Context(), "written", "later", 0).Err())
+	require.NoError(t, s.client(lead).ConfigSet(t.Context(), "timeout", "1000").Err())
+	require.NoError(t, s.client(lead).Set(t.Context(), "written", "later", 0).Err())
 	s.stop(lead)
 	if got, err := s.client(s.leader()).ConfigGet(t.Context(), "timeout").Result(); got["timeout"] != "1000" || err != nil {
 		t.Errorf("the next router has %v, %v", got, err)
@@ -209,7 +203,7 @@ func TestSettingsSurviveFailover(t *testing.T) {
 func TestOverriddenSettingIsDropped(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	must(t, s.client(s.leader()).ConfigSet(t.Context(), "maxclients", "50").Err())
+	require.NoError(t, s.client(s.leader()).ConfigSet(t.Context(), "maxclients", "50").Err())
 	for _, flag := range []int{200, 100} {
 		for n := range s.cfg {
 			s.cfg[n].Router.MaxClients = flag
@@ -232,7 +226,7 @@ func TestKeysExpireWhileAllRoutersAreDown(t *testing.T) {
 	}
 	s.run()
 	lead := s.leader()
-	must(t, s.client(lead).Set(t.Context(), "session", "value", 3*time.Hour).Err())
+	require.NoError(t, s.client(lead).Set(t.Context(), "session", "value", 3*time.Hour).Err())
 	other := (lead + 1) % raftcore.Members
 	for _, n := range []int{other, (lead + 2) % raftcore.Members, lead} { // its last step stays in its log
 		s.stop(n)
@@ -252,13 +246,13 @@ func TestTwoVolumesAreLost(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	c := s.client(s.leader())
-	must(t, c.Do(t.Context(), "ACL", "SETUSER", "writer").Err())
-	must(t, c.Set(t.Context(), "key", "value", 0).Err())
+	require.NoError(t, c.Do(t.Context(), "ACL", "SETUSER", "writer").Err())
+	require.NoError(t, c.Set(t.Context(), "key", "value", 0).Err())
 	for n := range s.routers {
 		s.stop(n)
 	}
 	for n := range 2 {
-		must(t, os.RemoveAll(s.cfg[n].Router.Data))
+		require.NoError(t, os.RemoveAll(s.cfg[n].Router.Data))
 	}
 	for n := range s.routers {
 		s.start(n)
@@ -273,7 +267,7 @@ func TestTwoVolumesAreLost(t *testing.T) {
 	cfg := s.cfg[2].Router
 	cfg.Alone, cfg.Core.Adopt = true, true
 	alone := router.New(cfg)
-	must(t, alone.Start(t.Context()))
+	require.NoError(t, alone.Start(t.Context()))
 	t.Cleanup(alone.TurnOff)
 	s.wantValue(2, "key", "value")
 	if users, err := s.client(2).Do(t.Context(), "ACL", "USERS").StringSlice(); len(users) != 2 {
@@ -292,7 +286,7 @@ func TestTwoVolumesAreLost(t *testing.T) {
 func (s *store) wantValue(n int, key, value string) {
 	s.t.Helper()
 	c := s.client(n)
-	must(s.t, testbed.Until(s.t.Context(), waitTimeout, "it has the key", func(ctx context.Context) (bool, string) {
+	require.NoError(s.t, testbed.Until(s.t.Context(), waitTimeout, "it has the key", func(ctx context.Context) (bool, string) {
 		got, err := c.Get(ctx, key).Result()
 		if err == nil && got != value {
 			s.t.Errorf("router %d has %q", n, got)
@@ -309,7 +303,7 @@ func TestEachRouterIsStoppedInTurn(t *testing.T) {
 		lead := s.leader()
 		key := fmt.Sprint("key", round)
 		for n := range s.routers {
-			must(t, s.client(n).Set(t.Context(), key, n, 0).Err())
+			require.NoError(t, s.client(n).Set(t.Context(), key, n, 0).Err())
 		}
 		s.stop(lead)
 		began := time.Now()

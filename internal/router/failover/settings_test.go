@@ -19,6 +19,7 @@ import (
 	"github.com/distributedstorage/ds/internal/router"
 	"github.com/distributedstorage/ds/internal/router/raftcore"
 	"github.com/distributedstorage/ds/internal/router/raftnode"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -31,7 +32,7 @@ func TestCompareSettings(t *testing.T) {
 	t.Parallel()
 	withUsers := func(text string) *raftnode.State {
 		path := filepath.Join(t.TempDir(), "users")
-		must(t, os.WriteFile(path, []byte(text), 0o600))
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 		return stateOf(config.Router{UsersFile: path}, "secret")
 	}
 	password := func(p string) *raftnode.State { return stateOf(config.Router{Password: p}, "secret") }
@@ -83,7 +84,7 @@ func TestPasswordIsNotDisclosed(t *testing.T) {
 	t.Parallel()
 	sent := func(password, secret string) string {
 		text, err := json.Marshal(stateOf(config.Router{Password: password}, secret))
-		must(t, err)
+		require.NoError(t, err)
 		return string(text)
 	}
 	if a := sent("hunter2", "one"); strings.Contains(a, "hunter2") || a == sent("hunter2", "two") {
@@ -97,7 +98,7 @@ func TestPasswordIsNotDisclosed(t *testing.T) {
 // await waits until check returns no error.
 func (s *store) await(description string, check func(context.Context) error) {
 	s.t.Helper()
-	must(s.t, testbed.Until(s.t.Context(), waitTimeout, description, func(ctx context.Context) (bool, string) {
+	require.NoError(s.t, testbed.Until(s.t.Context(), waitTimeout, description, func(ctx context.Context) (bool, string) {
 		err := check(ctx)
 		return err == nil, fmt.Sprint(err)
 	}))

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // Users that clients have created survive a failover and a restart, as long as the users file is unchanged.
@@ -14,15 +16,15 @@ func TestUsersSurviveFailover(t *testing.T) {
 	t.Parallel()
 	s := prepare(t)
 	file := filepath.Join(s.dir, "users")
-	must(t, os.WriteFile(file, []byte("user reader on nopass ~* +get\n"), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte("user reader on nopass ~* +get\n"), 0o600))
 	for n := range s.cfg {
 		s.cfg[n].Router.UsersFile = file
 	}
 	s.run()
 	lead := s.leader()
-	must(t, s.client(lead).Do(t.Context(), "ACL", "SETUSER", "writer", "on", ">secret", "~w:*", "+set", "+acl|whoami").Err())
-	must(t, s.client(lead).Do(t.Context(), "ACL", "DELUSER", "reader").Err())
-	must(t, s.client(lead).Do(t.Context(), "ACL", "SAVE").Err())
+	require.NoError(t, s.client(lead).Do(t.Context(), "ACL", "SETUSER", "writer", "on", ">secret", "~w:*", "+set", "+acl|whoami").Err())
+	require.NoError(t, s.client(lead).Do(t.Context(), "ACL", "DELUSER", "reader").Err())
+	require.NoError(t, s.client(lead).Do(t.Context(), "ACL", "SAVE").Err())
 	s.stop(lead)
 	s.wantUsers("default", "writer")
 	s.start(lead)
@@ -34,7 +36,7 @@ func TestUsersSurviveFailover(t *testing.T) {
 		t.Errorf("ACL WHOAMI returned %v, %v", got, err)
 	}
 
-	must(t, os.WriteFile(file, []byte("user other on nopass ~* +get\n"), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte("user other on nopass ~* +get\n"), 0o600))
 	s.restart()
 	s.wantUsers("default", "other")
 }
@@ -55,8 +57,8 @@ func TestUsersSurvivePasswordChange(t *testing.T) {
 	s.setPassword("first")
 	s.run()
 	c := s.client(s.leader())
-	must(t, c.Do(t.Context(), "ACL", "SETUSER", "writer", "on", ">secret").Err())
-	must(t, c.ConfigSet(t.Context(), "requirepass", "second").Err())
+	require.NoError(t, c.Do(t.Context(), "ACL", "SETUSER", "writer", "on", ">secret").Err())
+	require.NoError(t, c.ConfigSet(t.Context(), "requirepass", "second").Err())
 	for _, password := range []string{"second", "third"} {
 		s.setPassword(password)
 		s.restart()

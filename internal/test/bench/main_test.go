@@ -11,6 +11,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/test/bench/results"
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // The control target re-executes this binary.
@@ -43,13 +44,9 @@ func TestAllTargetsRun(t *testing.T) {
 	difftest.Need(t, "redis-server", "redis-server")
 	name := filepath.Join(t.TempDir(), "run.json")
 	err := run(t.Context(), []string{"-rows", "*/100/P1", "-rounds", "1", "-seconds", "0.2", "-keys", "1000", "-json", name})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r, err := results.Read(name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var who []string
 	for _, turn := range r.Turns {
 		who = append(who, turn.Row+" "+turn.Party)

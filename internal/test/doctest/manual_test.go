@@ -14,6 +14,7 @@ import (
 
 	"github.com/distributedstorage/ds/client"
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -35,9 +36,7 @@ var coveredBy = map[string]string{
 // TestMake checks that every documented make target is tested somewhere.
 func TestMake(t *testing.T) {
 	blocks, err := Blocks("../../..")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, b := range blocks {
 		for _, m := range regexp.MustCompile(`(?m)^ *make ([a-z-]+)`).FindAllStringSubmatch(b.Text, -1) {
 			if coveredBy[m[1]] == "" {
@@ -53,9 +52,7 @@ func TestBlocks(t *testing.T) {
 	t.Parallel()
 	cli := difftest.Need(t, "redis-cli", "redis-tools")
 	blocks, err := Blocks("../../..")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	host, port, _ := net.SplitHostPort(testbed.FreePort().String())
 	address, tools, programs := net.JoinHostPort(host, port), t.TempDir(), t.TempDir()
 	env := append(os.Environ(), "PATH="+tools+":"+os.Getenv("PATH"), "GOBIN="+programs, "DS_CLIENTS="+address, "DS_ADDR="+address, "DS_DATA="+t.TempDir())
@@ -66,9 +63,7 @@ func TestBlocks(t *testing.T) {
 		// empty store unless it has --replace.
 		"dsctl": "cd " + t.TempDir() + `; [ "$1" != restore ] || [ "$2" = --replace ] || redis-cli flushall; exec ` + programs + `/dsctl "$@"`,
 	} {
-		if err := Tool(tools, name, line); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, Tool(tools, name, line))
 	}
 	ran := 0
 	for _, b := range blocks {
@@ -104,9 +99,7 @@ func TestModuleFromAGitURL(t *testing.T) {
 	block := blockWith(t, "git"+anyHost)
 	dir, host := t.TempDir(), t.TempDir()
 	program := "package main\n\nimport _ \"github.com/distributedstorage/ds/client\"\n\nfunc main() {}\n"
-	if err := os.WriteFile(filepath.Join(dir, "main.go"), []byte(program), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(program), 0o600))
 	prepare := Block{Place: "before it", Text: `repository=$(git rev-parse --show-toplevel)
 git clone -q --bare "$repository" "$HOST/ds.git"
 git -C "$HOST/ds.git" update-ref refs/heads/main "$(git rev-parse HEAD)"
@@ -137,16 +130,12 @@ func TestSeparateHosts(t *testing.T) {
 		"server": `until to=$(` + portCommand("servers") + `); do sleep 0.05; done
 exec $GOBIN/server "$@" --ops 127.0.0.1:0 --data ~/ds-0 --router $to`,
 	} {
-		if err := Tool(tools, name, "("+line+") >~/"+name+".log 2>&1 & echo $! >>~/pids"); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, Tool(tools, name, "("+line+") >~/"+name+".log 2>&1 & echo $! >>~/pids"))
 	}
 	env := append(os.Environ(), "HOME="+home, "GOBIN="+home, "PATH="+tools+":"+os.Getenv("PATH"))
 	for _, name := range []string{"GOCACHE", "GOMODCACHE", "GOENV"} {
 		value, err := exec.Command("go", "env", name).Output()
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		env = append(env, name+"="+strings.TrimSpace(string(value)))
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), blockTimeout)
@@ -156,14 +145,10 @@ exec $GOBIN/server "$@" --ops 127.0.0.1:0 --data ~/ds-0 --router $to`,
 		t.Fatal(err)
 	}
 	clients, err := Block{Text: "until " + portCommand("clients") + "; do sleep 0.05; done"}.Paste(ctx, home, env)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	c := client.New(strings.TrimSpace(clients))
 	defer c.TurnOff()
-	if err := c.Start(ctx); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Start(ctx))
 	look := time.NewTicker(50 * time.Millisecond)
 	defer look.Stop()
 	for ; ; <-look.C {
@@ -187,9 +172,7 @@ func portCommand(whom string) string {
 func blockWith(t *testing.T, text string) Block {
 	t.Helper()
 	blocks, err := Blocks("../../..")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	at := slices.IndexFunc(blocks, func(b Block) bool { return strings.Contains(b.Text, text) })
 	if at < 0 {
 		t.Fatalf("the manual has no commands with %s", text)
@@ -213,9 +196,7 @@ func background(t *testing.T, b Block, env []string, address string) {
 	defer stop()
 	c := client.New(address)
 	defer c.TurnOff()
-	if err := c.Start(first); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, c.Start(first))
 }
 
 // TestPaste checks that commands consumed as another command's input are detected.
@@ -233,9 +214,7 @@ func TestPaste(t *testing.T) {
 func TestBlocksStop(t *testing.T) {
 	t.Parallel()
 	blocks, err := Blocks("../../..")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	waits := 0
 	for _, b := range blocks {
 		if !strings.Contains(b.Text, "deploy/dsctl") {
@@ -244,13 +223,9 @@ func TestBlocksStop(t *testing.T) {
 		waits++
 		dir := t.TempDir()
 		deploy := filepath.Join(dir, "deploy")
-		if err := os.Mkdir(deploy, 0o700); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.Mkdir(deploy, 0o700))
 		for name, line := range map[string]string{"compose": `echo "compose $@" >>log`, "dsctl": "echo dsctl >>log; exit 1", "make": "", "docker": ""} {
-			if err := Tool(deploy, name, line); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, Tool(deploy, name, line))
 		}
 		cmd := exec.Command("bash") // continues after a failure, like an interactive shell
 		cmd.Dir, cmd.Env, cmd.Stdin = dir, append(os.Environ(), "PATH="+deploy+":"+os.Getenv("PATH")), strings.NewReader("for n in server-{0,1,2}.tar monday.rdb.zst; do echo >$n; done\n"+b.Text)

@@ -8,6 +8,7 @@ import (
 	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/robustness"
 )
 
@@ -22,7 +23,7 @@ func TestBackupsWhileAllAreKilled(t *testing.T) {
 	s, path := startStore(t, binaries, 1), filepath.Join(t.TempDir(), "b.rdb")
 	s.underLoad(robustness.Scenario{BackupPath: path}, func(s *scenario) {
 		// The second backup begins after the call.
-		awaitBackup := func() { must(t, robustness.AwaitProgress(s.ctx, 2, s.run.Backups)) }
+		awaitBackup := func() { require.NoError(t, robustness.AwaitProgress(s.ctx, 2, s.run.Backups)) }
 		repeat(t, 1, func() {
 			for i, p := range s.Servers {
 				p.Kill()
@@ -39,8 +40,8 @@ func TestBackupsWhileAllAreKilled(t *testing.T) {
 	five := embedtest.New(t, embed.RouterConfig{NumberOfServers: 5})
 	to := transfer.Address{Host: five.Router().ClientsAddr()}
 	_, err := transfer.Restore(s.ctx, to, path, false, quietTransfer)
-	must(t, err)
+	require.NoError(t, err)
 	_, err = transfer.Backup(s.ctx, to, path, quietTransfer)
-	must(t, err)
-	must(t, s.run.Bank.CheckBackup(path))
+	require.NoError(t, err)
+	require.NoError(t, s.run.Bank.CheckBackup(path))
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -31,7 +32,7 @@ func TestThousandBlockedWorkers(t *testing.T) {
 		leader := s.leader()
 		number := slices.Index(s.Routers, leader)
 		address := strings.Split(s.Clients(), ",")[number]
-		must(t, testbed.WaitConverged(s.ctx, s.client, time.Now(), convergeTimeout))
+		require.NoError(t, testbed.WaitConverged(s.ctx, s.client, time.Now(), convergeTimeout))
 		without := s.measureCPU(leader)
 		workers := s.blockWorkers(address)
 		var with time.Duration
@@ -42,16 +43,16 @@ func TestThousandBlockedWorkers(t *testing.T) {
 		t.Logf("the leader uses %v of CPU time a second with the workers, and %v without", with, without)
 
 		_, err := transfer.BackupTo(s.ctx, transfer.Address{Host: address}, io.Discard, quietTransfer)
-		must(t, err)
-		must(t, s.Grow(4))
+		require.NoError(t, err)
+		require.NoError(t, s.Grow(4))
 		s.requestResize("4")
-		must(t, testbed.WaitRebalanced(s.ctx, s.client, 0, 2*waitTimeout))
+		require.NoError(t, testbed.WaitRebalanced(s.ctx, s.client, 0, 2*waitTimeout))
 
 		s.serveWorkers(workers)
 		s.awaitBlocked(blockedWorkers)
 		s.dsctl("routers", "lead", strconv.Itoa((number+1)%len(s.Routers)))
 		for n, w := range workers {
-			must(t, w.SetReadDeadline(time.Now().Add(waitTimeout)))
+			require.NoError(t, w.SetReadDeadline(time.Now().Add(waitTimeout)))
 			if rest, err := io.ReadAll(w); len(rest) > 0 || err != nil {
 				t.Fatalf("worker %d got %q and %v, want the end of the connection", n, rest, err)
 			}
@@ -62,10 +63,10 @@ func TestThousandBlockedWorkers(t *testing.T) {
 // measureCPU returns the CPU time that a process uses in the next second.
 func (s *scenario) measureCPU(p *testbed.Program) time.Duration {
 	before, err := p.CPUTime()
-	must(s.T, err)
+	require.NoError(s.T, err)
 	<-time.After(time.Second)
 	after, err := p.CPUTime()
-	must(s.T, err)
+	require.NoError(s.T, err)
 	return after - before
 }
 
@@ -73,10 +74,10 @@ func (s *scenario) measureCPU(p *testbed.Program) time.Duration {
 func (s *scenario) blockWorkers(address string) (workers []net.Conn) {
 	for n := range blockedWorkers {
 		conn, err := net.Dial("tcp", address)
-		must(s.T, err)
+		require.NoError(s.T, err)
 		s.Cleanup(func() { conn.Close() })
 		_, err = io.WriteString(conn, "BRPOP jobs 0\r\nBRPOP jobs 0\r\n")
-		must(s.T, err)
+		require.NoError(s.T, err)
 		s.awaitBlocked(n + 1)
 		workers = append(workers, conn)
 	}
@@ -98,11 +99,11 @@ func (s *scenario) serveWorkers(workers []net.Conn) {
 	for n := range workers {
 		jobs = append(jobs, fmt.Sprintf("%04d", n))
 	}
-	must(s.T, s.client.LPush(s.ctx, "jobs", jobs...).Err())
+	require.NoError(s.T, s.client.LPush(s.ctx, "jobs", jobs...).Err())
 	for n, w := range workers {
 		want := fmt.Sprintf("*2\r\n$4\r\njobs\r\n$4\r\n%s\r\n", jobs[n])
 		got := make([]byte, len(want))
-		must(s.T, w.SetReadDeadline(time.Now().Add(waitTimeout)))
+		require.NoError(s.T, w.SetReadDeadline(time.Now().Add(waitTimeout)))
 		if size, err := io.ReadFull(w, got); err != nil || string(got) != want {
 			s.Fatalf("worker %d got %q and %v, want %q", n, got[:size], err, want)
 		}

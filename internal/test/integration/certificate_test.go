@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -22,11 +23,11 @@ func writeExpiredCertificate(t *testing.T) string {
 	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(-time.Hour)}
 	cert, err := x509.CreateCertificate(nil, template, template, key.Public(), key)
-	must(t, err)
+	require.NoError(t, err)
 	private, err := x509.MarshalPKCS8PrivateKey(key)
-	must(t, err)
+	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "expired.pem")
-	must(t, os.WriteFile(file, append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}),
+	require.NoError(t, os.WriteFile(file, append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}),
 		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})...), 0o600))
 	return file
 }
@@ -40,7 +41,7 @@ func TestExpiredCertificateIsReported(t *testing.T) {
 	for _, routers := range []int{1, 3} {
 		s := defineStore(t, testbed.Config{Routers: routers, Flags: flags})
 		s.Servers = nil
-		must(t, s.Start(s.ctx))
+		require.NoError(t, s.Start(s.ctx))
 		for _, p := range s.Routers {
 			s.awaitLog(p, "expired on")
 			ops := p.Flag("--ops")
@@ -56,7 +57,7 @@ func TestExpiredCertificateIsReported(t *testing.T) {
 				return strings.Contains(string(out), "certificate has expired"), string(out)
 			})
 		}
-		must(t, s.Stop())
+		require.NoError(t, s.Stop())
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // TestClientsVanishMidCommand disconnects clients at every third byte of a command.
@@ -19,13 +21,13 @@ func TestClientsVanishMidCommand(t *testing.T) {
 		command := []byte("*3\r\n$3\r\nSET\r\n$6\r\nvanish\r\n$1000\r\n" + string(bytes.Repeat([]byte("v"), 1000)) + "\r\nGET vanish\r\n")
 		for n := 1; n < len(command); n += 3 {
 			conn, err := net.Dial("tcp", s.Clients())
-			must(s.T, err)
+			require.NoError(s.T, err)
 			_, err = conn.Write(command[:n])
-			must(s.T, err)
+			require.NoError(s.T, err)
 			if n%2 == 0 {
-				must(s.T, conn.(*net.TCPConn).SetLinger(0))
+				require.NoError(s.T, conn.(*net.TCPConn).SetLinger(0))
 			}
-			must(s.T, conn.Close())
+			require.NoError(s.T, conn.Close())
 		}
 		s.awaitProgress()
 	})
@@ -43,7 +45,7 @@ func TestDeepPipelines(t *testing.T) {
 		}
 		s.Servers[1].Kill()
 		_, err := pipe.Exec(s.ctx)
-		must(s.T, err)
+		require.NoError(s.T, err)
 		gets := make([]*redis.StringCmd, pipelineDepth)
 		for i := range gets {
 			gets[i] = pipe.Get(s.ctx, fmt.Sprintf("deep-%d", i%1000))
@@ -66,20 +68,20 @@ func TestSlowReaders(t *testing.T) {
 	runScenario(t, func(s *scenario) {
 		db := s.connect(spareDB)
 		value := bytes.Repeat([]byte("r"), 10000)
-		must(s.T, db.Set(s.ctx, "large", value, 0).Err())
+		require.NoError(s.T, db.Set(s.ctx, "large", value, 0).Err())
 		var slow []net.Conn
 		for range 5 {
 			conn, err := net.Dial("tcp", s.Clients())
-			must(s.T, err)
+			require.NoError(s.T, err)
 			defer conn.Close()
 			_, err = fmt.Fprintf(conn, "SELECT %d\r\n%s", spareDB, bytes.Repeat([]byte("GET large\r\n"), 2000))
-			must(s.T, err)
+			require.NoError(s.T, err)
 			slow = append(slow, conn)
 		}
 		s.awaitProgress()
 		reply := fmt.Sprintf("$%d\r\n%s\r\n", len(value), value)
 		for _, conn := range slow {
-			must(s.T, conn.SetDeadline(time.Now().Add(waitTimeout)))
+			require.NoError(s.T, conn.SetDeadline(time.Now().Add(waitTimeout)))
 			for _, want := range "+OK\r\n" {
 				var b [1]byte
 				if _, err := conn.Read(b[:]); err != nil || rune(b[0]) != want {
@@ -98,7 +100,7 @@ func (s *scenario) expectReplies(in *bufio.Reader, n int, reply string) {
 	values := 0
 	for i := range n {
 		line, err := in.ReadString('\n')
-		must(s.T, err)
+		require.NoError(s.T, err)
 		if strings.HasPrefix(line, "-NOSERVER ") {
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/sampledata"
 	"github.com/distributedstorage/ds/internal/test/testbed"
@@ -42,7 +43,7 @@ func (s *scenario) wantRefusedVolume(p *testbed.Program, binary string) {
 	s.Helper()
 	current := p.Binary
 	p.Binary = binary
-	must(s.T, p.Start())
+	require.NoError(s.T, p.Start())
 	if strings.Contains(binary, "router") || knowsGroups(s.T) {
 		s.awaitLog(p, "written by release 0.3.0 or later")
 	} else {
@@ -93,7 +94,7 @@ func TestLastReleaseAndFirstCollection(t *testing.T) {
 		s.writeFirstCollection()
 		s.awaitInSync()
 
-		must(s.T, s.Servers[1].Stop())
+		require.NoError(s.T, s.Servers[1].Stop())
 		s.wantRefusedVolume(s.Servers[1], old.Server)
 		volume, binary := s.Servers[1].Dir, s.Servers[1].Binary
 		s.Servers[1].Binary, s.Servers[1].Dir = old.Server, s.TempDir()
@@ -103,14 +104,14 @@ func TestLastReleaseAndFirstCollection(t *testing.T) {
 		s.Servers[1].Binary, s.Servers[1].Dir = binary, volume
 		s.start(1)
 
-		must(s.T, s.Router.Stop())
+		require.NoError(s.T, s.Router.Stop())
 		s.wantRefusedVolume(s.Router, old.Router)
 		s.startRouter()
 		s.awaitInSync()
 		if n, err := s.client.HLen(s.ctx, "first").Result(); n != 500 {
 			s.Errorf("the hash has %d fields: %v", n, err)
 		}
-		must(s.T, s.client.Del(s.ctx, "first").Err())
+		require.NoError(s.T, s.client.Del(s.ctx, "first").Err())
 	})
 }
 
@@ -129,18 +130,18 @@ func TestLastReleaseRouterAndFirstCollection(t *testing.T) {
 		s.writeFirstCollection()
 		s.routersCaughtUp()
 
-		must(t, s.Routers[2].Stop())
+		require.NoError(t, s.Routers[2].Stop())
 		s.Routers[2].Binary = old.Router
-		must(t, os.RemoveAll(s.Routers[2].Dir))
-		must(t, s.Routers[2].Start())
+		require.NoError(t, os.RemoveAll(s.Routers[2].Dir))
+		require.NoError(t, s.Routers[2].Start())
 		s.awaitLog(s.Routers[0], "refused a router that must be upgraded")
 		s.restartRouter(2, binaries.Router, false)
 		for _, n := range []int{1, 2} { // 1 has the switch from the log, and 2 from a snapshot
-			must(t, s.Routers[n].Stop())
+			require.NoError(t, s.Routers[n].Stop())
 			s.wantRefusedVolume(s.Routers[n], old.Router)
-			must(t, s.Routers[n].Start())
+			require.NoError(t, s.Routers[n].Start())
 			s.routersCaughtUp()
 		}
-		must(t, s.client.Del(s.ctx, "first").Err())
+		require.NoError(t, s.client.Del(s.ctx, "first").Err())
 	})
 }

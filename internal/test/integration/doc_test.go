@@ -8,12 +8,14 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // TestEveryScenarioIsListed keeps the list in doc.go in sync with the tests.
 func TestEveryScenarioIsListed(t *testing.T) {
 	text, err := os.ReadFile("doc.go")
-	must(t, err)
+	require.NoError(t, err)
 	named := map[string]bool{}
 	for _, name := range regexp.MustCompile("Test[A-Za-z]+").FindAllString(string(text), -1) {
 		named[name] = true
@@ -34,13 +36,13 @@ func listTests(t *testing.T) map[string]bool {
 	t.Helper()
 	names := map[string]bool{}
 	entries, err := os.ReadDir(".")
-	must(t, err)
+	require.NoError(t, err)
 	for _, e := range entries {
 		if !strings.HasSuffix(e.Name(), "_test.go") {
 			continue
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), e.Name(), nil, 0)
-		must(t, err)
+		require.NoError(t, err)
 		for _, decl := range file.Decls {
 			if f, ok := decl.(*ast.FuncDecl); ok && f.Recv == nil && strings.HasPrefix(f.Name.Name, "Test") {
 				names[f.Name.Name] = callsRunScenario(f)

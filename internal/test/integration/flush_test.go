@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -20,7 +21,7 @@ func TestFlushWhileReplicasAreDown(t *testing.T) {
 		db := s.connect(spareDB)
 		set := func(when string) {
 			for i := range 60 {
-				must(s.T, db.Set(s.ctx, fmt.Sprintf("%s-%d", when, i), when, 0).Err())
+				require.NoError(s.T, db.Set(s.ctx, fmt.Sprintf("%s-%d", when, i), when, 0).Err())
 			}
 		}
 		set("before")
@@ -28,7 +29,7 @@ func TestFlushWhileReplicasAreDown(t *testing.T) {
 		set("owed")
 		s.Servers[1].Kill()
 		set("buffered")
-		must(s.T, db.FlushDB(s.ctx).Err())
+		require.NoError(s.T, db.FlushDB(s.ctx).Err())
 		set("after")
 		s.Router.Kill()
 		s.startRouter()
@@ -66,7 +67,7 @@ func TestExpiryRacesKills(t *testing.T) {
 		for round := range 6 {
 			key := func(i int) string { return fmt.Sprintf("short-%d-%d", round, i) }
 			for i := range 30 {
-				must(s.T, db.Set(s.ctx, key(i), "x", time.Duration(1+20*i)*time.Millisecond).Err())
+				require.NoError(s.T, db.Set(s.ctx, key(i), "x", time.Duration(1+20*i)*time.Millisecond).Err())
 			}
 			victim := round % testbed.Servers
 			s.Servers[victim].Kill()

@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // TestCodeAndSwapsOutliveTheRouter kills the router, or the leader of three, right after each reply to a
@@ -29,7 +30,7 @@ func TestCodeAndSwapsOutliveTheRouter(t *testing.T) {
 				p := s.leader()
 				p.Kill()
 				s.awaitProgress()
-				must(s.T, p.Start())
+				require.NoError(s.T, p.Start())
 				s.awaitLog(p, "this router follows")
 			})
 		})

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -18,7 +19,7 @@ func TestLogReaderGone(t *testing.T) {
 		left := []*testbed.Program{s.Router, s.Servers[0]}
 		for _, p := range left {
 			p.CloseLogPipe()
-			must(s.T, p.Signal(syscall.SIGHUP))
+			require.NoError(s.T, p.Signal(syscall.SIGHUP))
 		}
 		s.Servers[1].Kill()
 		s.awaitProgress()
@@ -48,11 +49,11 @@ func TestFailingSystemCalls(t *testing.T) {
 		for retries := 0; retries < 5 && err != nil && strings.Contains(err.Error(), syscall.ENOSPC.Error()); retries++ {
 			err = s.StartRouter(s.ctx)
 		}
-		must(s.T, err)
+		require.NoError(s.T, err)
 		for _, p := range s.Servers {
 			p.Kill()
 			s.injectSyscallFaults(strace, p, "fdatasync:error=EINTR:when=2+3", zeroSizeStatfs)
-			must(s.T, p.Start())
+			require.NoError(s.T, p.Start())
 		}
 		s.awaitInSync()
 		s.Servers[1].Kill()
@@ -74,6 +75,6 @@ func (s *scenario) injectSyscallFaults(strace string, p *testbed.Program, inject
 	script := filepath.Join(s.TempDir(), p.Name)
 	text := fmt.Sprintf("#!/bin/sh\nexec %s -D -f --seccomp-bpf -qq -o /dev/null -e trace=%s %s %s \"$@\"\n",
 		strace, strings.Join(calls, ","), strings.Join(options, " "), p.Binary)
-	must(s.T, os.WriteFile(script, []byte(text), 0o755))
+	require.NoError(s.T, os.WriteFile(script, []byte(text), 0o755))
 	p.Binary = script
 }

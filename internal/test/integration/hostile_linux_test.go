@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 var full = flag.Bool("full", false, "hostile clients at full size: 1 GiB of garbage, 10,000 connections, the wait until a stalled one is cut off")
@@ -75,7 +77,7 @@ func TestHostileClients(t *testing.T) {
 // measureAbuse logs memory and latency under an abuse, and fails if they exceed the bounds.
 func (s *scenario) measureAbuse(h abuse) {
 	s.Helper()
-	write := func(i int) { must(s.T, s.client.Set(s.ctx, fmt.Sprint("neighbour-", i), "x", 0).Err()) }
+	write := func(i int) { require.NoError(s.T, s.client.Set(s.ctx, fmt.Sprint("neighbour-", i), "x", 0).Err()) }
 	before := s.rss()
 	calm, _ := s.measureMedian("writes before", sized(100, 300), write)
 	stopWatching := s.watchPeak(5*time.Millisecond, s.rss)
@@ -101,8 +103,8 @@ func (s *scenario) rss() int {
 func (s *scenario) dial() *net.TCPConn {
 	s.Helper()
 	conn, err := net.Dial("tcp", s.Direct)
-	must(s.T, err)
-	must(s.T, conn.SetDeadline(time.Now().Add(2*waitTimeout)))
+	require.NoError(s.T, err)
+	require.NoError(s.T, conn.SetDeadline(time.Now().Add(2*waitTimeout)))
 	return conn.(*net.TCPConn)
 }
 
@@ -142,7 +144,7 @@ func (s *scenario) announceAndStall(n, size int) func() {
 	for range n {
 		conn := s.dial()
 		_, err := fmt.Fprintf(conn, "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$%d\r\nbeginning", size)
-		must(s.T, err)
+		require.NoError(s.T, err)
 		conns = append(conns, conn)
 	}
 	return func() {
@@ -184,18 +186,18 @@ func (s *scenario) flood(n int) func() {
 func (s *scenario) neverReads(clients, values, size int) func() {
 	s.Helper()
 	db := s.connect(spareDB)
-	must(s.T, db.Set(s.ctx, "value", make([]byte, size), 0).Err())
+	require.NoError(s.T, db.Set(s.ctx, "value", make([]byte, size), 0).Err())
 	ask := fmt.Sprintf("SELECT %d\r\n%s", spareDB, strings.Repeat("GET value\r\n", values))
 	var conns []*net.TCPConn
 	for range clients {
 		conn := s.dial()
 		_, err := io.WriteString(conn, ask)
-		must(s.T, err)
+		require.NoError(s.T, err)
 		conns = append(conns, conn)
 	}
 	s.measureMedian("reads of the value meanwhile", 100, func(int) {
 		got, err := s.read(db, "value")
-		must(s.T, err)
+		require.NoError(s.T, err)
 		if len(got) != size {
 			s.Fatalf("a neighbour got %d of %d bytes", len(got), size)
 		}

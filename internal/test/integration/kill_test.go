@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/client"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -104,8 +105,8 @@ func TestRouterAndServersKilledTogether(t *testing.T) {
 
 func TestWholeStoreDownAndUp(t *testing.T) {
 	runScenario(t, func(s *scenario) {
-		must(s.T, s.Stop())
-		must(s.T, s.Start(s.ctx))
+		require.NoError(s.T, s.Stop())
+		require.NoError(s.T, s.Start(s.ctx))
 		s.awaitInSync()
 		s.awaitProgress()
 	})

@@ -16,6 +16,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 const (
@@ -55,7 +56,7 @@ func TestDataLargerThanMemory(t *testing.T) {
 		if answers != bulkKeys {
 			s.Errorf("%d of %d keys have their value, %d of which were damaged on one disk", answers, bulkKeys, damaged)
 		}
-		must(s.T, client.FlushDB(s.ctx).Err())
+		require.NoError(s.T, client.FlushDB(s.ctx).Err())
 	})
 }
 
@@ -85,7 +86,7 @@ func (s *scenario) forEachBulkKey(client *redis.Client, do func(redis.Pipeliner,
 			list, err := p.Exec(ctx)
 			for i, c := range list {
 				if check != nil {
-					must(s.T, check(from+i, c))
+					require.NoError(s.T, check(from+i, c))
 				}
 			}
 			return err == nil, fmt.Sprint(err)
@@ -127,7 +128,7 @@ func (s *scenario) startBulkReaders() (stop func()) {
 func (s *scenario) damageValues(dir string) (count int) {
 	s.Helper()
 	volume, err := valuelog.Open(dir, valuelog.Options{})
-	must(s.T, err)
+	require.NoError(s.T, err)
 	type place struct {
 		file string
 		at   int64
@@ -138,13 +139,13 @@ func (s *scenario) damageValues(dir string) (count int) {
 			places = append(places, place{file, at})
 		}
 	}
-	must(s.T, volume.Close())
+	require.NoError(s.T, volume.Close())
 	for _, p := range places {
 		f, err := os.OpenFile(p.file, os.O_RDWR, 0)
-		must(s.T, err)
+		require.NoError(s.T, err)
 		_, err = f.WriteAt(bytes.Repeat([]byte("rot"), 10), p.at+100)
-		must(s.T, err)
-		must(s.T, f.Close())
+		require.NoError(s.T, err)
+		require.NoError(s.T, f.Close())
 	}
 	return len(places)
 }
@@ -155,15 +156,15 @@ func (s *scenario) dropPageCache() {
 	s.Helper()
 	for _, p := range s.Servers {
 		logs, err := filepath.Glob(filepath.Join(p.Dir, "*.log"))
-		must(s.T, err)
+		require.NoError(s.T, err)
 		for _, name := range logs {
 			f, err := os.Open(name)
 			if err != nil { // removed concurrently
 				continue
 			}
 			_ = unix.Fsync(int(f.Fd())) // dirty pages are not evicted
-			must(s.T, unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
-			must(s.T, f.Close())
+			require.NoError(s.T, unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
+			require.NoError(s.T, f.Close())
 		}
 	}
 }

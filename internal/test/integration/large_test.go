@@ -20,6 +20,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 const (
@@ -78,7 +79,7 @@ func (s *scenario) writeSmallValues(done <-chan struct{}) (writes int, slowest t
 		default:
 		}
 		at := time.Now()
-		must(s.T, s.client.Set(s.ctx, "neighbour", "x", 0).Err())
+		require.NoError(s.T, s.client.Set(s.ctx, "neighbour", "x", 0).Err())
 		slowest = max(slowest, time.Since(at))
 		writes++
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -37,7 +38,7 @@ func runGroupScenario(t *testing.T, inject func(s *scenario)) {
 func (s *scenario) leader() *testbed.Program {
 	s.Helper()
 	p, err := s.WaitForLeader(s.ctx)
-	must(s.T, err)
+	require.NoError(s.T, err)
 	return p
 }
 
@@ -52,7 +53,7 @@ func TestLeaderKilled(t *testing.T) {
 			p := s.leader()
 			p.Kill()
 			s.awaitProgress()
-			must(s.T, p.Start())
+			require.NoError(s.T, p.Start())
 			s.awaitLog(p, "this router follows")
 			if *duration > 0 {
 				<-time.After(betweenKills)
@@ -66,14 +67,14 @@ func TestLeaderFrozen(t *testing.T) {
 	runGroupScenario(t, func(s *scenario) {
 		repeat(t, 3, func() {
 			p := s.leader()
-			must(s.T, p.Signal(syscall.SIGSTOP))
+			require.NoError(s.T, p.Signal(syscall.SIGSTOP))
 			s.until("another router leads", func(context.Context) (bool, string) {
 				next := s.Leader()
 				return next != nil && next != p, "no such leader"
 			})
 			s.awaitProgress()
 			mark := p.LogPosition()
-			must(s.T, p.Signal(syscall.SIGCONT))
+			require.NoError(s.T, p.Signal(syscall.SIGCONT))
 			s.awaitLogAfter(p, mark, "this router follows")
 			s.awaitProgress()
 		})
@@ -100,9 +101,9 @@ func TestLeaderCutOff(t *testing.T) {
 // A leader that is partitioned from the servers transfers leadership to a router that they can reach.
 func TestLeaderWithoutServers(t *testing.T) {
 	runGroupScenario(t, func(s *scenario) {
-		must(s.T, s.client.Set(s.ctx, "settled", "before", 0).Err())
+		require.NoError(s.T, s.client.Set(s.ctx, "settled", "before", 0).Err())
 		// so that only the servers have the key
-		must(s.T, testbed.WaitConverged(s.ctx, s.client, time.Now(), convergeTimeout))
+		require.NoError(s.T, testbed.WaitConverged(s.ctx, s.client, time.Now(), convergeTimeout))
 		s.forEachPartition(func(sent, received bool) {
 			p := s.leader()
 			s.PartitionFromServers(p, sent, received)
@@ -132,8 +133,8 @@ func TestRollingRestart(t *testing.T) {
 		repeat(t, 1, func() {
 			for _, p := range slices.Concat(s.Servers, s.Routers) {
 				s.dsctl("may-stop", p.Name, "--wait")
-				must(t, p.Stop())
-				must(t, p.Start())
+				require.NoError(t, p.Stop())
+				require.NoError(t, p.Start())
 			}
 			for n := range s.Routers {
 				s.dsctl("may-stop", "router-0", "--wait") // waits until all are up
@@ -168,11 +169,11 @@ func (s *scenario) startPythonCounters() (end func() time.Duration) {
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	in, err := cmd.StdinPipe()
-	must(s.T, err)
-	must(s.T, cmd.Start())
+	require.NoError(s.T, err)
+	require.NoError(s.T, cmd.Start())
 	return func() time.Duration {
-		must(s.T, in.Close())
-		must(s.T, cmd.Wait())
+		require.NoError(s.T, in.Close())
+		require.NoError(s.T, cmd.Wait())
 		gap, err := time.ParseDuration(strings.TrimSpace(out.String()))
 		if err != nil {
 			s.Errorf("clients in Python: %s", &out)

@@ -17,18 +17,19 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distributedstorage/ds/client"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // mount mounts a small tmpfs on dir until the test ends.
 func mount(t *testing.T, dir string, mib int) {
 	t.Helper()
-	must(t, os.MkdirAll(dir, 0o755))
+	require.NoError(t, os.MkdirAll(dir, 0o755))
 	err := syscall.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%dm", mib))
 	if errors.Is(err, syscall.EPERM) || errors.Is(err, syscall.EACCES) {
 		t.Skip("a full disk needs the right to mount one: run this as root")
 	}
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
 }
 
@@ -37,7 +38,7 @@ func fill(t *testing.T, dir string, left uint64) (filler string) {
 	t.Helper()
 	filler = filepath.Join(dir, "filler")
 	f, err := os.OpenFile(filler, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	must(t, err)
+	require.NoError(t, err)
 	defer f.Close()
 	for freeBytes(t, dir) > left && err == nil {
 		_, err = f.Write(make([]byte, 64<<10))
@@ -51,7 +52,7 @@ func fill(t *testing.T, dir string, left uint64) (filler string) {
 func freeBytes(t *testing.T, dir string) uint64 {
 	t.Helper()
 	var disk unix.Statfs_t
-	must(t, unix.Statfs(dir, &disk))
+	require.NoError(t, unix.Statfs(dir, &disk))
 	return disk.Bavail * uint64(disk.Bsize)
 }
 
@@ -68,7 +69,7 @@ func TestServersDiskFullThenFreed(t *testing.T) {
 	runScenario(t, func(s *scenario) {
 		p := s.Servers[0]
 		p.Kill()
-		must(s.T, os.RemoveAll(p.Dir))
+		require.NoError(s.T, os.RemoveAll(p.Dir))
 		mount(s.T, p.Dir, diskMiB)
 		s.start(0)
 		s.awaitInSync()
@@ -76,7 +77,7 @@ func TestServersDiskFullThenFreed(t *testing.T) {
 		filler := fill(s.T, p.Dir, reserve)
 		s.awaitState(0, "behind")
 		s.awaitProgress()
-		must(s.T, os.Remove(filler))
+		require.NoError(s.T, os.Remove(filler))
 		s.awaitInSync()
 		if !p.Running() || p.Pid() != pid {
 			s.Error("the server did not survive the full disk")
@@ -87,7 +88,7 @@ func TestServersDiskFullThenFreed(t *testing.T) {
 		s.start(0)
 		s.awaitLog(p, "session established")
 		s.awaitProgress()
-		must(s.T, os.Remove(filler))
+		require.NoError(s.T, os.Remove(filler))
 		s.awaitInSync()
 	})
 }
@@ -101,7 +102,7 @@ func (s *scenario) moveServers(mib int) (disk string) {
 		p.Kill()
 		from := p.Dir
 		p.Dir = filepath.Join(disk, strconv.Itoa(i))
-		must(s.T, os.CopyFS(p.Dir, os.DirFS(from)))
+		require.NoError(s.T, os.CopyFS(p.Dir, os.DirFS(from)))
 	}
 	return disk
 }
@@ -128,12 +129,12 @@ func TestServersShareAFullDisk(t *testing.T) {
 		})
 		filler := fill(s.T, disk, 0)
 		for _, key := range keys {
-			must(s.T, db.Del(s.ctx, key).Err())
+			require.NoError(s.T, db.Del(s.ctx, key).Err())
 		}
 		s.retry("there is room again", func(ctx context.Context) error {
 			return set(ctx, "another")
 		})
-		must(s.T, os.Remove(filler))
+		require.NoError(s.T, os.Remove(filler))
 		s.run.StartLoad(s.ctx)
 		s.awaitProgress()
 	})
@@ -144,10 +145,10 @@ func (s *scenario) moveRouter(mib int) {
 	s.Helper()
 	s.run.StopLoad()
 	s.Router.Kill()
-	must(s.T, os.Rename(s.Router.Dir, s.Router.Dir+"-old"))
+	require.NoError(s.T, os.Rename(s.Router.Dir, s.Router.Dir+"-old"))
 	mount(s.T, s.Router.Dir, mib)
-	must(s.T, os.RemoveAll(s.Router.Dir+"-old/ballast")) // it would fill a small disk
-	must(s.T, os.CopyFS(s.Router.Dir, os.DirFS(s.Router.Dir+"-old")))
+	require.NoError(s.T, os.RemoveAll(s.Router.Dir+"-old/ballast")) // it would fill a small disk
+	require.NoError(s.T, os.CopyFS(s.Router.Dir, os.DirFS(s.Router.Dir+"-old")))
 }
 
 // The router starts in the space that its ballast file reserves, after every kill, although another program
@@ -221,14 +222,14 @@ func TestBufferFillsTheRoutersDisk(t *testing.T) {
 // setRlimit sets a resource limit of a running process.
 func setRlimit(t *testing.T, p *testbed.Program, resource int, value uint64) {
 	t.Helper()
-	must(t, unix.Prlimit(p.Pid(), resource, &unix.Rlimit{Cur: value, Max: value}, nil))
+	require.NoError(t, unix.Prlimit(p.Pid(), resource, &unix.Rlimit{Cur: value, Max: value}, nil))
 }
 
 // countOpenFiles returns the number of file descriptors of a process.
 func countOpenFiles(t *testing.T, p *testbed.Program) int {
 	t.Helper()
 	list, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", p.Pid()))
-	must(t, err)
+	require.NoError(t, err)
 	return len(list)
 }
 
@@ -242,7 +243,7 @@ func (s *scenario) exhaustDescriptors() (leave func()) {
 	for i := range idle {
 		var err error
 		idle[i], err = net.Dial("tcp", s.Direct)
-		must(s.T, err)
+		require.NoError(s.T, err)
 	}
 	return func() {
 		for _, conn := range idle {
@@ -319,7 +320,7 @@ func TestRouterOutOfMemory(t *testing.T) {
 func limitAddressSpace(t *testing.T, p *testbed.Program) {
 	t.Helper()
 	size, _, _, err := p.Memory()
-	must(t, err)
+	require.NoError(t, err)
 	setRlimit(t, p, unix.RLIMIT_AS, uint64(size)+1<<20)
 }
 
@@ -327,7 +328,7 @@ func limitAddressSpace(t *testing.T, p *testbed.Program) {
 func (s *scenario) idleClient() *redis.Client {
 	s.Helper()
 	db := s.connect(spareDB)
-	must(s.T, db.Ping(s.ctx).Err())
+	require.NoError(s.T, db.Ping(s.ctx).Err())
 	return db
 }
 
@@ -359,10 +360,10 @@ func TestQueueIsDrainedOnAFullDisk(t *testing.T) {
 			}
 			return db.RPush(ctx, key, jobs...).Err()
 		}
-		must(s.T, push(s.ctx, "other"))
+		require.NoError(s.T, push(s.ctx, "other"))
 		const entries = 3 * batch
-		must(s.T, db.Eval(s.ctx, "for i = 1, ARGV[1] do redis.call('XADD', KEYS[1], i, 'job', ARGV[2]) end return 1", []string{"stream"}, entries, job(0)).Err())
-		must(s.T, db.XGroupCreate(s.ctx, "stream", "g", "0").Err())
+		require.NoError(s.T, db.Eval(s.ctx, "for i = 1, ARGV[1] do redis.call('XADD', KEYS[1], i, 'job', ARGV[2]) end return 1", []string{"stream"}, entries, job(0)).Err())
+		require.NoError(s.T, db.XGroupCreate(s.ctx, "stream", "g", "0").Err())
 		err := push(s.ctx, "queue")
 		for ; err == nil; err = push(s.ctx, "queue") {
 			pushed += batch
@@ -390,11 +391,11 @@ func TestQueueIsDrainedOnAFullDisk(t *testing.T) {
 			}
 			popped += count
 		}
-		must(s.T, db.Del(s.ctx, "other").Err())
+		require.NoError(s.T, db.Del(s.ctx, "other").Err())
 		s.retry("there is room again", func(ctx context.Context) error {
 			return push(ctx, "queue")
 		})
-		must(s.T, os.Remove(filler))
+		require.NoError(s.T, os.Remove(filler))
 		s.run.StartLoad(s.ctx)
 		s.awaitProgress()
 	})

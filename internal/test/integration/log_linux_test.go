@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -27,7 +28,7 @@ func TestPersistentFaultsDoNotFloodLog(t *testing.T) {
 		s.awaitLog(s.Router, "max number of clients reached")
 		leave()
 		for _, p := range []*testbed.Program{taken, vain} {
-			must(s.T, p.Stop())
+			require.NoError(s.T, p.Stop())
 			s.checkLogRate(p)
 		}
 	})
@@ -41,7 +42,7 @@ func (s *scenario) startDuplicate(number int, more ...string) *testbed.Program {
 		Args: append(slices.Clone(s.Servers[number].Args), more...),
 	}
 	p.SetFlag("--ops", "127.0.0.1:0")
-	must(s.T, p.Start())
+	require.NoError(s.T, p.Start())
 	s.Cleanup(p.Kill)
 	return p
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -32,7 +33,7 @@ func (s *scenario) checkLogRate(p *testbed.Program) {
 			clear(said)
 		}
 		at, err := time.Parse("2006-01-02T15:04:05.000Z0700", line.TS)
-		must(s.T, err)
+		require.NoError(s.T, err)
 		cause := fmt.Sprint(number.ReplaceAllString(line.Msg, "N"), " of server ", line.Server)
 		said[cause] = append(said[cause], at)
 		if n := len(said[cause]) - 1 - maxLogLines; n >= 0 && at.Sub(said[cause][n]) < time.Minute {

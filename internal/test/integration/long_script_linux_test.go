@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/ops"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // scriptClients is the number of clients that run a script at once.
@@ -110,14 +111,14 @@ func TestRouterStopsDuringScript(t *testing.T) {
 	replies := s.startScripts("EVAL", "redis.call('KEYS', '*') "+endlessScript, "k")
 	s.awaitReply("BUSY", "DEL", "other")
 	for _, p := range s.Routers {
-		must(t, ops.Check(p.Flag("--ops")))
+		require.NoError(t, ops.Check(p.Flag("--ops")))
 	}
 	if got := <-replies; !strings.Contains(got, "--script-time") || s.leader() != leader {
 		t.Fatalf("the script of %s replied %q, and %s leads", leader.Name, got, s.leader().Name)
 	}
 	for _, interrupt := range []func(){
 		func() { s.client.Do(s.ctx, "DS", "LEAD", (slices.Index(s.Routers, leader)+1)%len(s.Routers)) },
-		func() { must(t, leader.Stop()) },
+		func() { require.NoError(t, leader.Stop()) },
 		func() { leader.Kill() },
 	} {
 		leader = s.leader()
@@ -128,7 +129,7 @@ func TestRouterStopsDuringScript(t *testing.T) {
 			t.Errorf("the script was not interrupted: %s", got)
 		}
 		if !leader.Running() {
-			must(t, leader.Start())
+			require.NoError(t, leader.Start())
 			s.awaitLog(leader, "this router")
 		}
 		s.awaitReply("0", "EXISTS", "k", "k:more")

@@ -12,6 +12,7 @@ import (
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/migrate"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/sampledata"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -24,9 +25,9 @@ func (s *scenario) checkOversizedData() {
 
 	path := filepath.Join(s.TempDir(), "backup.rdb.zst")
 	_, err := transfer.Backup(s.ctx, transfer.Address{Host: s.Clients()}, path, quietTransfer)
-	must(s.T, err)
+	require.NoError(s.T, err)
 	var exported bytes.Buffer
-	must(s.T, transfer.Export(s.ctx, path, dump.NewJSON(&exported), quietTransfer))
+	require.NoError(s.T, transfer.Export(s.ctx, path, dump.NewJSON(&exported), quietTransfer))
 	for _, key := range data.Keys {
 		if !bytes.Contains(exported.Bytes(), []byte(`"`+key+`"`)) {
 			s.Errorf("the export lacks the key of %d bytes", len(key))
@@ -36,14 +37,14 @@ func (s *scenario) checkOversizedData() {
 	address := embedtest.New(s.T, embed.RouterConfig{Deadline: waitTimeout / 4, AwayAfter: waitTimeout}).Addr()
 	second := sampleDatabase(s.T, address)
 	_, err = transfer.Restore(s.ctx, transfer.Address{Host: address}, path, false, quietTransfer)
-	must(s.T, err)
+	require.NoError(s.T, err)
 	data.Check(s, second)
 	sampledata.AllTypes("hinted").Check(s, second)
 	if err := second.Set(s.ctx, data.Keys[0], "v", 0).Err(); err == nil || !strings.Contains(err.Error(), "--max-key") {
 		s.Errorf("a client's write of a long key after the restore: %v", err)
 	}
 
-	must(s.T, second.FlushAll(s.ctx).Err())
+	require.NoError(s.T, second.FlushAll(s.ctx).Err())
 	s.copyTo(address)
 	data.Check(s, second)
 	data.Delete(s, db)
@@ -56,7 +57,7 @@ func (s *scenario) copyTo(address string) {
 		Fast: true, Timeout: waitTimeout, Note: func(string) {},
 	})
 	plan, err := m.Check(s.ctx)
-	must(s.T, err)
+	require.NoError(s.T, err)
 	stop, cutOver := context.WithCancel(s.ctx)
 	defer cutOver()
 	go func() {
@@ -64,9 +65,9 @@ func (s *scenario) copyTo(address string) {
 		_ = testbed.Until(stop, waitTimeout, "the keys are copied", func(context.Context) (bool, string) { return m.Status().Lag > 0, "" })
 	}()
 	result, err := m.Copy(s.ctx, stop)
-	must(s.T, err)
+	require.NoError(s.T, err)
 	verification, err := m.Verify(s.ctx)
-	must(s.T, err)
+	require.NoError(s.T, err)
 	if problems := slices.Concat(plan.Problems, result.Problems); len(problems) > 0 || verification.Differs() {
 		s.Errorf("the migration reports %q and %v", problems, verification)
 	}

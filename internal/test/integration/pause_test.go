@@ -3,18 +3,20 @@ package integration
 import (
 	"syscall"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestServersPaused(t *testing.T) {
 	runScenario(t, func(s *scenario) {
 		for i, p := range s.Servers {
-			must(s.T, p.Signal(syscall.SIGSTOP)) // shorter than any timeout, on a fast machine
-			must(s.T, p.Signal(syscall.SIGCONT))
+			require.NoError(s.T, p.Signal(syscall.SIGSTOP)) // shorter than any timeout, on a fast machine
+			require.NoError(s.T, p.Signal(syscall.SIGCONT))
 			s.awaitProgress()
-			must(s.T, p.Signal(syscall.SIGSTOP)) // longer than every timeout
+			require.NoError(s.T, p.Signal(syscall.SIGSTOP)) // longer than every timeout
 			s.awaitState(i, "away")
 			s.awaitProgress()
-			must(s.T, p.Signal(syscall.SIGCONT))
+			require.NoError(s.T, p.Signal(syscall.SIGCONT))
 			s.awaitInSync()
 		}
 	})
@@ -23,14 +25,14 @@ func TestServersPaused(t *testing.T) {
 func TestAllServersPaused(t *testing.T) {
 	runScenario(t, func(s *scenario) {
 		for _, p := range s.Servers {
-			must(s.T, p.Signal(syscall.SIGSTOP))
+			require.NoError(s.T, p.Signal(syscall.SIGSTOP))
 		}
 		for i := range s.Servers {
 			s.awaitState(i, "away")
 		}
 		s.awaitProgress()
 		for _, p := range s.Servers {
-			must(s.T, p.Signal(syscall.SIGCONT))
+			require.NoError(s.T, p.Signal(syscall.SIGCONT))
 		}
 		s.awaitInSync()
 	})
@@ -39,9 +41,9 @@ func TestAllServersPaused(t *testing.T) {
 func TestRouterPaused(t *testing.T) {
 	runScenario(t, func(s *scenario) {
 		mark := s.Servers[0].LogPosition()
-		must(s.T, s.Router.Signal(syscall.SIGSTOP))
+		require.NoError(s.T, s.Router.Signal(syscall.SIGSTOP))
 		s.awaitLogAfter(s.Servers[0], mark, "session ended") // the server has timed out
-		must(s.T, s.Router.Signal(syscall.SIGCONT))
+		require.NoError(s.T, s.Router.Signal(syscall.SIGCONT))
 		s.awaitInSync()
 		s.awaitProgress()
 	})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -18,11 +19,11 @@ func TestNoReadWithoutFollowers(t *testing.T) {
 	ctx := t.Context()
 	store := defineStore(t, testbed.Config{Routers: 3})
 	store.skipBallast()
-	must(t, store.StartInSync(ctx))
+	require.NoError(t, store.StartInSync(ctx))
 	leader := store.leader()
 	client := redis.NewClient(&redis.Options{Addr: leader.Flag("--clients"), MaxRetries: -1, ReadTimeout: waitTimeout})
 	defer client.Close()
-	must(t, testbed.Retry(ctx, waitTimeout, "a write succeeds", func(ctx context.Context) error {
+	require.NoError(t, testbed.Retry(ctx, waitTimeout, "a write succeeds", func(ctx context.Context) error {
 		return client.MSet(ctx, "hot", 1, "cold", 1).Err()
 	}))
 	reads := [][]any{{"GET", "hot"}, {"GET", "cold"}, {"EXISTS", "absent"}, {"MGET", "cold", "absent"}, {"DBSIZE"}, {"SCAN", 0}}
@@ -30,14 +31,14 @@ func TestNoReadWithoutFollowers(t *testing.T) {
 	for range reads { // connect first, or only the handshake would wait
 		c := client.Conn()
 		defer c.Close()
-		must(t, c.Get(ctx, "hot").Err()) // repeated reads cache the key
+		require.NoError(t, c.Get(ctx, "hot").Err()) // repeated reads cache the key
 		conns = append(conns, c)
 	}
 	for _, p := range store.Routers {
 		if p != leader {
-			must(t, p.Signal(syscall.SIGSTOP))
+			require.NoError(t, p.Signal(syscall.SIGSTOP))
 			_, err := syscall.Wait4(p.Pid(), nil, syscall.WUNTRACED, nil) // the signal is asynchronous
-			must(t, err)
+			require.NoError(t, err)
 		}
 	}
 	var readers sync.WaitGroup

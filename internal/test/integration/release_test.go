@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -58,7 +59,7 @@ func TestUpgradeAndBack(t *testing.T) {
 func (s *scenario) commands() map[string]bool {
 	s.Helper()
 	list, err := s.client.CommandList(s.ctx, nil).Result()
-	must(s.T, err)
+	require.NoError(s.T, err)
 	if len(list) == 0 {
 		s.Error("the router knows no command")
 	}
@@ -72,7 +73,7 @@ func (s *scenario) commands() map[string]bool {
 func (s *scenario) replaceServers(b testbed.Binaries) {
 	s.Helper()
 	for i, p := range s.Servers {
-		must(s.T, p.Stop())
+		require.NoError(s.T, p.Stop())
 		p.Binary = b.Server
 		s.start(i)
 		s.awaitInSync()
@@ -82,7 +83,7 @@ func (s *scenario) replaceServers(b testbed.Binaries) {
 
 func (s *scenario) replaceRouter(b testbed.Binaries) {
 	s.Helper()
-	must(s.T, s.Router.Stop())
+	require.NoError(s.T, s.Router.Stop())
 	s.Router.Binary = b.Router
 	s.startRouter()
 	s.awaitProgress()
@@ -120,7 +121,7 @@ func checkNoneRemoved(t *testing.T, names *regexp.Regexp, was, is string) {
 func help(t *testing.T, program string) string {
 	t.Helper()
 	out, err := exec.Command(program, "--help").Output()
-	must(t, err)
+	require.NoError(t, err)
 	return string(out)
 }
 
@@ -128,10 +129,10 @@ func help(t *testing.T, program string) string {
 func manual(t *testing.T, root string) (text string) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
-	must(t, err)
+	require.NoError(t, err)
 	for _, file := range files {
 		b, err := os.ReadFile(file)
-		must(t, err)
+		require.NoError(t, err)
 		text += string(b)
 	}
 	return text

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -26,9 +27,9 @@ func (s *scenario) requestResize(to string) (moves int64) {
 func (s *scenario) resize(to string, inject func()) {
 	s.Helper()
 	moves := s.requestResize(to)
-	must(s.T, testbed.WaitRebalanced(s.ctx, s.client, moves-moves/10, waitTimeout))
+	require.NoError(s.T, testbed.WaitRebalanced(s.ctx, s.client, moves-moves/10, waitTimeout))
 	inject()
-	must(s.T, testbed.WaitRebalanced(s.ctx, s.client, 0, 2*waitTimeout))
+	require.NoError(s.T, testbed.WaitRebalanced(s.ctx, s.client, 0, 2*waitTimeout))
 	s.awaitProgress()
 }
 
@@ -36,7 +37,7 @@ func (s *scenario) resize(to string, inject func()) {
 // no client gets NOSERVER.
 func TestServersComeAndGo(t *testing.T) {
 	runScenario(t, func(s *scenario) {
-		must(t, s.Grow(4))
+		require.NoError(t, s.Grow(4))
 		s.resize("4", func() {
 			s.Servers[1].Kill()
 			s.awaitProgress()
@@ -55,12 +56,12 @@ func TestServersComeAndGo(t *testing.T) {
 // The next leader continues a resize that its predecessor accepted.
 func TestResizeOutlivesTheLeader(t *testing.T) {
 	runGroupScenario(t, func(s *scenario) {
-		must(t, s.Grow(4))
+		require.NoError(t, s.Grow(4))
 		s.resize("4", func() {
 			p := s.leader()
 			p.Kill()
 			s.awaitProgress()
-			must(t, p.Start())
+			require.NoError(t, p.Start())
 		})
 	})
 }
@@ -71,7 +72,7 @@ func TestLastReleaseIsResized(t *testing.T) {
 	t.Parallel()
 	startStore(t, old, 1).underLoad(robustness.Scenario{}, func(s *scenario) {
 		s.continueOn(1, s.Router)
-		must(t, s.Grow(4))
+		require.NoError(t, s.Grow(4))
 		s.resize("4", func() {
 			s.Router.Kill()
 			s.startRouter()

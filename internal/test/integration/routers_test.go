@@ -12,6 +12,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -30,7 +31,7 @@ func TestLastReleaseBecomesGroup(t *testing.T) {
 		last := s.leader()
 		for _, p := range s.Routers {
 			if p != last {
-				must(t, p.Stop())
+				require.NoError(t, p.Stop())
 			}
 		}
 		s.continueOn(1, last, "--alone")
@@ -42,11 +43,11 @@ func TestLastReleaseBecomesGroup(t *testing.T) {
 func (s *scenario) continueOn(routers int, former *testbed.Program, settings ...string) {
 	s.Helper()
 	s.run.StopLoad()
-	must(s.T, s.Stop())
+	require.NoError(s.T, s.Stop())
 	next := defineStore(s.T, testbed.Config{Dir: filepath.Dir(former.Dir), Routers: routers, Flags: slices.Concat(timings, settings)})
 	next.Router.Dir = former.Dir
 	s.Processes, s.client, s.run.Store = next.Processes, next.client, robustness.Local{Processes: next.Processes}
-	must(s.T, s.StartInSync(s.ctx))
+	require.NoError(s.T, s.StartInSync(s.ctx))
 	s.run.StartLoad(s.ctx)
 	s.awaitProgress()
 }
@@ -63,11 +64,11 @@ func TestTwoVolumesAreWiped(t *testing.T) {
 		})
 		for n, p := range s.Routers {
 			if p.Kill(); n > 0 {
-				must(s.T, os.RemoveAll(p.Dir))
+				require.NoError(s.T, os.RemoveAll(p.Dir))
 			}
 		}
 		for _, p := range s.Routers {
-			must(s.T, p.Start())
+			require.NoError(s.T, p.Start())
 		}
 		s.until("clients are refused", func(ctx context.Context) (bool, string) {
 			err := s.client.Get(ctx, "any").Err()
@@ -84,18 +85,18 @@ func TestTwoVolumesAreWiped(t *testing.T) {
 		}
 
 		for _, p := range s.Routers {
-			must(s.T, p.Stop())
+			require.NoError(s.T, p.Stop())
 		}
 		left := s.Routers[0]
 		args := left.Args
 		i := slices.Index(args, "--routers") // and --member
 		left.Args = append(slices.Delete(slices.Clone(args), i, i+4), "--alone", "--adopt")
-		must(s.T, left.Start())
+		require.NoError(s.T, left.Start())
 		s.awaitLog(left, "the store has converged")
-		must(s.T, left.Stop())
+		require.NoError(s.T, left.Stop())
 		left.Args = args
 		for _, p := range s.Routers {
-			must(s.T, p.Start())
+			require.NoError(s.T, p.Start())
 		}
 		s.run.StartLoad(s.ctx)
 		s.awaitProgress()

@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/sampledata"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -43,7 +44,7 @@ func TestSampleOfThreeRouters(t *testing.T) {
 			dir := t.TempDir()
 			runTar(t, "-xJf", file, "-C", dir)
 			s := startSampleStore(t, binaries, dir)
-			must(t, testbed.WaitConverged(s.ctx, s.client, time.Now(), waitTimeout))
+			require.NoError(t, testbed.WaitConverged(s.ctx, s.client, time.Now(), waitTimeout))
 			s.checkSampleStrings()
 			if release == "0.2.0" {
 				// The sample has the user of ACL SETUSER unreadable on "(~bar))", which that release accepted.
@@ -54,7 +55,7 @@ func TestSampleOfThreeRouters(t *testing.T) {
 			if release == "0.3.0" {
 				s.checkOversizedData()
 			}
-			must(t, s.Stop())
+			require.NoError(t, s.Stop())
 		})
 	}
 }
@@ -101,8 +102,8 @@ func startSampleStore(t *testing.T, b testbed.Binaries, dir string) *scenario {
 	// 4 MiB is the default of a router with 128 MiB, and of package embed.
 	s := defineStore(t, testbed.Config{Binaries: b, Dir: dir, Routers: 3, Flags: append([]string{"--max-value", "4MiB"}, timings...)})
 	s.AddServer()
-	must(t, s.Start(s.ctx))
-	must(t, testbed.WaitInSync(s.ctx, s.client, 4, waitTimeout))
+	require.NoError(t, s.Start(s.ctx))
+	require.NoError(t, testbed.WaitInSync(s.ctx, s.client, 4, waitTimeout))
 	return s
 }
 
@@ -112,7 +113,7 @@ func writeGroupSample(t *testing.T, file string) {
 	}
 	dir := t.TempDir()
 	s := startSampleStore(t, binariesOf(lastRelease(t)), dir)
-	do := func(args ...any) { t.Helper(); must(t, s.client.Do(s.ctx, args...).Err()) }
+	do := func(args ...any) { t.Helper(); require.NoError(t, s.client.Do(s.ctx, args...).Err()) }
 	db := sampleDatabase(t, s.Clients())
 	s.routersCaughtUp()
 	sampledata.AllTypes("replicated").Write(t, db)
@@ -123,8 +124,8 @@ func writeGroupSample(t *testing.T, file string) {
 	for i := range sampleKeys {
 		if i == sampleKeys/2 {
 			do("DS", "RESIZE", 4)
-			must(t, testbed.WaitRebalanced(s.ctx, s.client, 0, 2*waitTimeout))
-			must(t, s.Servers[1].Stop())
+			require.NoError(t, testbed.WaitRebalanced(s.ctx, s.client, 0, 2*waitTimeout))
+			require.NoError(t, s.Servers[1].Stop())
 			do("CONFIG", "SET", "timeout", 86400)
 			do("ACL", "SETUSER", "app", "on", ">word", "~app:*", "+@read")
 			do("DEL", "key-0")
@@ -135,7 +136,7 @@ func writeGroupSample(t *testing.T, file string) {
 	sampledata.AllTypes("hinted").Write(t, db)
 	s.routersCaughtUp()
 	s.Close()
-	must(t, os.MkdirAll(filepath.Dir(file), 0o755))
+	require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
 	// The router's ballast is incompressible and never read.
 	runTar(t, "-cJf", file, "--exclude=ballast", "--exclude=secret", "--owner=0", "--group=0", "--numeric-owner", "-C", dir, ".")
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/test/leakcheck"
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -94,7 +95,7 @@ func defineStore(t *testing.T, c testbed.Config) *scenario {
 	t.Helper()
 	c.Binaries, c.Dir = cmp.Or(c.Binaries, binaries), cmp.Or(c.Dir, t.TempDir())
 	store, err := testbed.New(c)
-	must(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() {
 		if store.Close(); t.Failed() {
 			for _, p := range store.Programs() {
@@ -114,7 +115,7 @@ func startStore(t *testing.T, b testbed.Binaries, routers int, settings ...strin
 	if b == binaries {
 		s.skipBallast()
 	}
-	must(t, s.Start(s.ctx))
+	require.NoError(t, s.Start(s.ctx))
 	s.awaitInSync() // it also connects the client, before a fault can prevent that
 	return s
 }
@@ -124,7 +125,7 @@ func startStore(t *testing.T, b testbed.Binaries, routers int, settings ...strin
 func (s *scenario) skipBallast() {
 	for _, p := range s.Routers {
 		file := filepath.Join(p.Dir, "ballast")
-		must(s.T, errors.Join(os.Mkdir(p.Dir, 0o700), os.WriteFile(file, nil, 0o600), os.Truncate(file, 256<<20)))
+		require.NoError(s.T, errors.Join(os.Mkdir(p.Dir, 0o700), os.WriteFile(file, nil, 0o600), os.Truncate(file, 256<<20)))
 	}
 }
 
@@ -144,7 +145,7 @@ func (s *scenario) underLoad(c robustness.Scenario, inject func(s *scenario)) {
 		return nil
 	}
 	_, err := c.Run(s.ctx)
-	must(s.T, err)
+	require.NoError(s.T, err)
 	for _, p := range s.Programs() {
 		s.checkLogRate(p)
 	}
@@ -153,25 +154,21 @@ func (s *scenario) underLoad(c robustness.Scenario, inject func(s *scenario)) {
 // timings are at or below the defaults, to detect failures quickly. No guarantee depends on them.
 var timings = []string{"--deadline", "400ms", "--heartbeat", "100ms", "--away-after", "2s", "--sweep-interval", "500ms"}
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // awaitProgress waits until progressWrites more writes are acknowledged.
-func (s *scenario) awaitProgress() { s.Helper(); must(s.T, s.run.AwaitWrites(s.ctx, progressWrites)) }
+func (s *scenario) awaitProgress() {
+	s.Helper()
+	require.NoError(s.T, s.run.AwaitWrites(s.ctx, progressWrites))
+}
 
 func (s *scenario) until(what string, ask func(context.Context) (bool, string)) {
 	s.Helper()
-	must(s.T, testbed.Until(s.ctx, waitTimeout, what, ask))
+	require.NoError(s.T, testbed.Until(s.ctx, waitTimeout, what, ask))
 }
 
 // retry repeats an attempt until it returns no error.
 func (s *scenario) retry(what string, attempt func(context.Context) error) {
 	s.Helper()
-	must(s.T, testbed.Retry(s.ctx, waitTimeout, what, attempt))
+	require.NoError(s.T, testbed.Retry(s.ctx, waitTimeout, what, attempt))
 }
 
 // connect returns a client of a database, which is closed when the test ends.
@@ -188,34 +185,34 @@ func (s *scenario) awaitInSync() {
 	for _, p := range s.Servers {
 		s.awaitLog(p, `"epoch":`) // only the line about a new session has this field, in every release
 	}
-	must(s.T, testbed.WaitInSync(s.ctx, s.client, testbed.Servers, waitTimeout))
+	require.NoError(s.T, testbed.WaitInSync(s.ctx, s.client, testbed.Servers, waitTimeout))
 }
 
 // awaitState waits until the router reports the server in the given state.
 func (s *scenario) awaitState(server int, state string) {
 	s.Helper()
-	must(s.T, testbed.WaitForStates(s.ctx, s.client, map[int]string{server: state}, waitTimeout))
+	require.NoError(s.T, testbed.WaitForStates(s.ctx, s.client, map[int]string{server: state}, waitTimeout))
 }
 
 // awaitLog waits until the current incarnation of a process has logged text.
 func (s *scenario) awaitLog(p *testbed.Program, text string) {
 	s.Helper()
 	_, err := p.WaitForLog(s.ctx, text)
-	must(s.T, err)
+	require.NoError(s.T, err)
 }
 
 func (s *scenario) start(servers ...int) {
 	s.Helper()
 	for _, i := range servers {
-		must(s.T, s.Servers[i].Start())
+		require.NoError(s.T, s.Servers[i].Start())
 	}
 }
 
-func (s *scenario) startRouter() { s.Helper(); must(s.T, s.StartRouter(s.ctx)) }
+func (s *scenario) startRouter() { s.Helper(); require.NoError(s.T, s.StartRouter(s.ctx)) }
 
 // awaitLogAfter waits until a process has logged text after the log position mark.
 func (s *scenario) awaitLogAfter(p *testbed.Program, mark int, text string) {
 	s.Helper()
 	_, err := p.WaitForLogAfter(s.ctx, mark, text)
-	must(s.T, err)
+	require.NoError(s.T, err)
 }

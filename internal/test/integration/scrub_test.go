@@ -11,6 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -36,7 +37,7 @@ func startColdStore(t *testing.T, settings ...string) *scenario {
 		}
 		return nil
 	})
-	must(t, err)
+	require.NoError(t, err)
 	s.awaitInSync()
 	return s
 }
@@ -46,21 +47,21 @@ func startColdStore(t *testing.T, settings ...string) *scenario {
 func (s *scenario) corruptFiles(server int, chosen func(key int) bool) (count int) {
 	s.Helper()
 	logs, err := filepath.Glob(filepath.Join(s.Servers[server].Dir, "*.log"))
-	must(s.T, err)
+	require.NoError(s.T, err)
 	for _, name := range logs {
 		data, err := os.ReadFile(name)
-		must(s.T, err)
+		require.NoError(s.T, err)
 		data = bytes.TrimRight(data, "\x00")
 		f, err := os.OpenFile(name, os.O_WRONLY, 0)
-		must(s.T, err)
+		require.NoError(s.T, err)
 		for key := range coldKeys {
 			if at := bytes.LastIndex(data, fmt.Appendf(nil, "<cold %d>", key)); at >= 0 && chosen(key) {
 				_, err = f.WriteAt([]byte("!"), int64(at))
-				must(s.T, err)
+				require.NoError(s.T, err)
 				count++
 			}
 		}
-		must(s.T, f.Close())
+		require.NoError(s.T, f.Close())
 	}
 	return count
 }
@@ -69,7 +70,7 @@ func (s *scenario) corruptFiles(server int, chosen func(key int) bool) (count in
 func (s *scenario) restartServers() {
 	s.Helper()
 	for i, p := range s.Servers {
-		must(s.T, p.Stop())
+		require.NoError(s.T, p.Stop())
 		s.start(i)
 	}
 	s.awaitInSync()
@@ -112,11 +113,11 @@ func TestScrubRepairsCorruptFiles(t *testing.T) {
 	s.restartServers()
 	s.expectDsctl(1, "2 still corrupt", "scrub")
 	s.awaitRoute(s.Ops, "/metrics", "\nds_scrub_unrepaired_values 2\n")
-	must(t, s.Router.Stop())
+	require.NoError(t, s.Router.Stop())
 	s.startRouter()
 	s.awaitInSync()
 	s.expectDsctl(1, "could not repair corrupt values", "status")
-	must(t, s.client.Set(s.ctx, coldKey(7), coldValue(7), 0).Err())
+	require.NoError(t, s.client.Set(s.ctx, coldKey(7), coldValue(7), 0).Err())
 	s.expectDsctl(0, "600 values", "scrub")
 	s.expectDsctl(0, "last complete pass", "status")
 	s.checkColdValues()
@@ -147,8 +148,8 @@ func TestDroppedCopyWasTheIntactOne(t *testing.T) {
 	}
 	s.restartServers()
 	_, err := testbed.Resize(s.ctx, s.client, "3 DUPLICATION 0")
-	must(t, err)
-	must(t, testbed.WaitRebalanced(s.ctx, s.client, 0, 2*waitTimeout))
+	require.NoError(t, err)
+	require.NoError(t, testbed.WaitRebalanced(s.ctx, s.client, 0, 2*waitTimeout))
 	s.awaitLog(s.Router, "server holds a corrupt record")
 	s.restartServers()
 	s.checkColdValues()

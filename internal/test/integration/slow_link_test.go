@@ -8,6 +8,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
@@ -58,9 +59,9 @@ func (s *scenario) latencyAvoiding(server int) (elapsed, counted time.Duration) 
 		}
 	}
 	return s.measureMedian("keys of other servers", len(keys), func(i int) {
-		must(s.T, s.client.Set(s.ctx, keys[i], "x", 0).Err())
+		require.NoError(s.T, s.client.Set(s.ctx, keys[i], "x", 0).Err())
 		_, err := s.read(s.client, keys[i])
-		must(s.T, err)
+		require.NoError(s.T, err)
 	})
 }
 

@@ -8,6 +8,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // Clients that stall within a large value are disconnected when others need the memory. A client that
@@ -32,20 +34,20 @@ func TestStalledClientsAreDisconnected(t *testing.T) {
 			conn := s.dial()
 			defer conn.Close()
 			_, err := conn.Write(command("SUBSCRIBE", "c"))
-			must(s.T, err)
+			require.NoError(s.T, err)
 			_, err = io.CopyN(io.Discard, conn, int64(len("+OK\r\n*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n")))
-			must(s.T, err)
+			require.NoError(s.T, err)
 		}
 		other := s.dial()
 		defer other.Close()
 		in := bufio.NewReader(other)
 		ask := func(words ...string) string {
 			_, err := other.Write(command(words...))
-			must(s.T, err)
+			require.NoError(s.T, err)
 			_, err = in.ReadString('\n') // the reply to SELECT
-			must(s.T, err)
+			require.NoError(s.T, err)
 			reply, err := in.ReadString('\n')
-			must(s.T, err)
+			require.NoError(s.T, err)
 			return strings.TrimSpace(reply)
 		}
 		for range 4 {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/sys/certs"
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -28,27 +29,27 @@ func TestTLS(t *testing.T) {
 	dir, other := t.TempDir(), t.TempDir()
 	in := func(name string) string { return filepath.Join(dir, name) }
 	_, err := certs.Generate(dir, []string{"localhost", "127.0.0.1"})
-	must(t, err)
+	require.NoError(t, err)
 	_, err = certs.Generate(other, []string{"localhost"})
-	must(t, err)
+	require.NoError(t, err)
 	s := defineStore(t, testbed.Config{Dir: dir, Flags: []string{"--tls-port", "127.0.0.1:0",
 		"--tls-cert-file", in(certs.CertFile), "--tls-key-file", in(certs.KeyFile), "--tls-ca-cert-file", in(certs.CAFile)}})
 	for _, p := range s.Servers {
 		p.Args = append(p.Args, "--tls-links")
 	}
-	must(t, s.Start(t.Context()))
-	must(t, testbed.WaitConverged(t.Context(), s.client, time.Now(), convergeTimeout))
+	require.NoError(t, s.Start(t.Context()))
+	require.NoError(t, testbed.WaitConverged(t.Context(), s.client, time.Now(), convergeTimeout))
 	line, err := s.Router.WaitForLog(t.Context(), "router serves")
-	must(t, err)
+	require.NoError(t, err)
 	var at struct{ TLS string }
-	must(t, json.Unmarshal([]byte(line), &at))
+	require.NoError(t, json.Unmarshal([]byte(line), &at))
 
 	config, err := certs.Client(in(certs.CAFile), in(certs.ClientFile), in(certs.ClientKey))
-	must(t, err)
+	require.NoError(t, err)
 	db := redis.NewClient(&redis.Options{Addr: at.TLS, TLSConfig: config, MaxRetries: -1, ReadTimeout: waitTimeout})
 	defer db.Close()
 	large := strings.Repeat("0123456789", 300_000)
-	must(t, db.Set(t.Context(), "large", large, 0).Err())
+	require.NoError(t, db.Set(t.Context(), "large", large, 0).Err())
 	if got, err := db.Get(t.Context(), "large").Result(); got != large || err != nil {
 		t.Errorf("of %d bytes %d came back, %v", len(large), len(got), err)
 	}
@@ -58,8 +59,8 @@ func TestTLS(t *testing.T) {
 	checkClientLibraries(t, at.TLS, dir)
 	checkUntrustedClients(t, at.TLS, in(certs.CAFile), other)
 	checkCertificateReload(t, at.TLS, dir, config)
-	must(t, db.Set(t.Context(), "still", "here", 0).Err()) // on the existing connection
-	must(t, s.Stop())
+	require.NoError(t, db.Set(t.Context(), "still", "here", 0).Err()) // on the existing connection
+	require.NoError(t, s.Stop())
 }
 
 // Each of three routers accepts TLS clients, whether or not it leads.
@@ -68,22 +69,22 @@ func TestTLSOfThreeRouters(t *testing.T) {
 	dir := t.TempDir()
 	in := func(name string) string { return filepath.Join(dir, name) }
 	_, err := certs.Generate(dir, []string{"127.0.0.1"})
-	must(t, err)
+	require.NoError(t, err)
 	s := defineStore(t, testbed.Config{Dir: dir, Routers: 3, Flags: append(slices.Clone(timings), "--tls-links", "--tls-cert-file", in(certs.CertFile), "--tls-key-file", in(certs.KeyFile))})
 	var clients []*redis.Client
 	for _, p := range s.Routers {
 		port := testbed.FreePort().String()
 		p.Args = append([]string{"--tls-port", port}, p.Args...)
 		config, err := certs.Client(in(certs.CAFile), "", "")
-		must(t, err)
+		require.NoError(t, err)
 		db := redis.NewClient(&redis.Options{Addr: port, TLSConfig: config})
 		defer db.Close()
 		clients = append(clients, db)
 	}
-	must(t, s.Start(t.Context()))
+	require.NoError(t, s.Start(t.Context()))
 	large := strings.Repeat("0123456789", 300_000)
 	for n, db := range clients {
-		must(t, testbed.Retry(t.Context(), waitTimeout, "it serves", func(ctx context.Context) error {
+		require.NoError(t, testbed.Retry(t.Context(), waitTimeout, "it serves", func(ctx context.Context) error {
 			return db.Set(ctx, fmt.Sprint("key", n), large, 0).Err()
 		}))
 	}
@@ -92,7 +93,7 @@ func TestTLSOfThreeRouters(t *testing.T) {
 			t.Errorf("through router %d %d bytes came back, %v", n, len(got), err)
 		}
 	}
-	must(t, s.Stop())
+	require.NoError(t, s.Stop())
 }
 
 // checkClientLibraries connects with redis-cli, Python and PHP, using a client certificate.
@@ -118,10 +119,10 @@ print(r.set("k", "v"), r.get("k"))`
 func checkUntrustedClients(t *testing.T, address, ca, other string) {
 	for name, cert := range map[string]string{"none": "", "foreign": other} {
 		c, err := certs.Client(ca, "", "")
-		must(t, err)
+		require.NoError(t, err)
 		if cert != "" {
 			c, err = certs.Client(ca, filepath.Join(cert, certs.ClientFile), filepath.Join(cert, certs.ClientKey))
-			must(t, err)
+			require.NoError(t, err)
 		}
 		untrusted := redis.NewClient(&redis.Options{Addr: address, TLSConfig: c, MaxRetries: -1})
 		if untrusted.Ping(t.Context()).Err() == nil {
@@ -135,15 +136,15 @@ func checkUntrustedClients(t *testing.T, address, ca, other string) {
 func checkCertificateReload(t *testing.T, address, dir string, config *tls.Config) {
 	file := filepath.Join(dir, certs.CertFile)
 	before, err := os.ReadFile(file)
-	must(t, err)
+	require.NoError(t, err)
 	_, err = certs.Generate(dir, []string{"renewed", "127.0.0.1"})
-	must(t, err)
+	require.NoError(t, err)
 	if now, _ := os.ReadFile(file); string(now) == string(before) {
 		t.Error("the certificate file did not change")
 	}
-	must(t, testbed.Until(t.Context(), waitTimeout, "the router presents the new certificate", func(context.Context) (bool, string) {
+	require.NoError(t, testbed.Until(t.Context(), waitTimeout, "the router presents the new certificate", func(context.Context) (bool, string) {
 		conn, err := tls.Dial("tcp", address, config)
-		must(t, err)
+		require.NoError(t, err)
 		defer conn.Close()
 		name := conn.ConnectionState().PeerCertificates[0].DNSNames[0]
 		return name == "renewed", name

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -26,7 +27,7 @@ func startSizedStore(t *testing.T, routers, mib int, settings ...string) *scenar
 	for _, p := range s.Routers {
 		p.Env = []string{fmt.Sprintf("GOMEMLIMIT=%dMiB", mib*8/10)}
 	}
-	must(t, s.Start(s.ctx))
+	require.NoError(t, s.Start(s.ctx))
 	t.Cleanup(func() {
 		for _, p := range s.Routers {
 			peak, err := p.PeakMemory()
@@ -96,13 +97,13 @@ func TestLargeTransactions(t *testing.T) {
 	leader := s.leader()
 	small := numberedKeys("small:", sized(70_000, 200_000))
 	_, err := s.client.TxPipelined(s.ctx, s.setAll(small, "1"))
-	must(t, err)
+	require.NoError(t, err)
 	s.expectReply("done", "EVAL", "for i = 1, tonumber(ARGV[1]) do redis.call('INCR', 'small:' .. i) end return 'done'", 0, len(small))
 	s.expectAll(small, "2")
 
 	large, value := numberedKeys("large:", 1000), strings.Repeat("v", 100_000)
 	_, err = s.client.Pipelined(s.ctx, s.setAll(large, value))
-	must(t, err)
+	require.NoError(t, err)
 	s.expectAll(large, value)
 	if s.leader() != leader {
 		t.Error("the leader has changed")

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/client"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/robustness"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -21,7 +22,7 @@ func TestThreeRoutersUpgradeAndBack(t *testing.T) {
 	}
 	t.Parallel()
 	startStore(t, old, 3).underLoad(robustness.Scenario{}, func(s *scenario) {
-		must(t, s.client.Do(s.ctx, "ACL", "SETUSER", "app", "on", ">word", "~app:*", "+@read").Err())
+		require.NoError(t, s.client.Do(s.ctx, "ACL", "SETUSER", "app", "on", ">word", "~app:*", "+@read").Err())
 		s.replaceServers(binaries)
 		for _, binary := range []string{binaries.Router, old.Router} {
 			s.moveLead(0)
@@ -44,13 +45,13 @@ func TestThreeRoutersUpgradeAndBack(t *testing.T) {
 func (s *scenario) restartRouter(n int, binary string, emptyVolume bool) {
 	s.Helper()
 	p := s.Routers[n]
-	must(s.T, p.Stop())
+	require.NoError(s.T, p.Stop())
 	s.awaitProgress()
 	if emptyVolume {
-		must(s.T, os.RemoveAll(p.Dir))
+		require.NoError(s.T, os.RemoveAll(p.Dir))
 	}
 	p.Binary = binary
-	must(s.T, p.Start())
+	require.NoError(s.T, p.Start())
 	s.awaitLog(p, "this router follows")
 	s.routersCaughtUp()
 }
@@ -69,6 +70,6 @@ func (s *scenario) routersCaughtUp() {
 func (s *scenario) moveLead(n int) {
 	s.Helper()
 	s.routersCaughtUp()
-	must(s.T, s.MoveLead(s.ctx, n))
+	require.NoError(s.T, s.MoveLead(s.ctx, n))
 	s.awaitProgress()
 }

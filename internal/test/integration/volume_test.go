@@ -7,12 +7,14 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestWipedVolume(t *testing.T) {
 	runScenario(t, func(s *scenario) {
 		s.Servers[1].Kill()
-		must(s.T, os.RemoveAll(s.Servers[1].Dir))
+		require.NoError(s.T, os.RemoveAll(s.Servers[1].Dir))
 		s.awaitProgress()
 		s.start(1)
 		s.awaitLog(s.Router, "server was wiped")
@@ -29,7 +31,7 @@ func TestVolumeOfAnotherNumber(t *testing.T) {
 		s.start(1)
 		s.awaitLog(s.Servers[1], "mount the volume that belongs to that number")
 		s.awaitProgress()
-		must(s.T, s.Servers[1].Stop())
+		require.NoError(s.T, s.Servers[1].Stop())
 		s.Servers[1].Dir = own
 		s.start(1, 2)
 		s.awaitInSync()
@@ -39,15 +41,15 @@ func TestVolumeOfAnotherNumber(t *testing.T) {
 func TestOldVolumeRestored(t *testing.T) {
 	runScenario(t, func(s *scenario) {
 		dir := s.Servers[0].Dir
-		must(s.T, s.Servers[0].Stop())
-		must(s.T, os.CopyFS(dir+"-backup", os.DirFS(dir)))
+		require.NoError(s.T, s.Servers[0].Stop())
+		require.NoError(s.T, os.CopyFS(dir+"-backup", os.DirFS(dir)))
 		s.start(0)
 		s.awaitInSync()
 		s.awaitProgress()
 		s.Servers[0].Kill()
 		s.awaitProgress()
-		must(s.T, os.RemoveAll(dir))
-		must(s.T, os.Rename(dir+"-backup", dir))
+		require.NoError(s.T, os.RemoveAll(dir))
+		require.NoError(s.T, os.Rename(dir+"-backup", dir))
 		s.start(0)
 		s.awaitLog(s.Router, "server was rolled back")
 		s.awaitInSync()
@@ -70,13 +72,13 @@ func TestTornLog(t *testing.T) {
 func (s *scenario) truncateLog(dir string) {
 	s.Helper()
 	logs, err := filepath.Glob(filepath.Join(dir, "*.log"))
-	must(s.T, err)
+	require.NoError(s.T, err)
 	slices.Sort(logs)
 	for _, name := range slices.Backward(logs) {
 		data, err := os.ReadFile(name)
-		must(s.T, err)
+		require.NoError(s.T, err)
 		if written := len(bytes.TrimRight(data, "\x00")); written > 0 {
-			must(s.T, os.Truncate(name, int64(written*2/3)))
+			require.NoError(s.T, os.Truncate(name, int64(written*2/3)))
 			return
 		}
 	}
@@ -86,11 +88,11 @@ func TestMissingFile(t *testing.T) {
 	runScenario(t, func(s *scenario) {
 		p := s.Servers[2]
 		p.Kill()
-		must(s.T, os.Remove(filepath.Join(p.Dir, "heads")))
+		require.NoError(s.T, os.Remove(filepath.Join(p.Dir, "heads")))
 		s.start(2)
 		s.awaitLog(p, "if all other servers are in sync (DS SERVERS), empty it")
 		s.until("the server exits", func(context.Context) (bool, string) { return !p.Running(), "it runs" })
-		must(s.T, os.RemoveAll(p.Dir))
+		require.NoError(s.T, os.RemoveAll(p.Dir))
 		s.start(2)
 		s.awaitInSync()
 	})

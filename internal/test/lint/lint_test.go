@@ -3,6 +3,8 @@ package lint
 import (
 	"os"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // rules lists the rules that apply to the repository.
@@ -29,9 +31,7 @@ func TestRepository(t *testing.T) {
 		t.Skip("needs a Git checkout to list the files")
 	}
 	repository, err := load(".")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, rule := range rules {
 		t.Run(rule.name, func(t *testing.T) {
 			for _, f := range rule.find(repository) {

@@ -3,6 +3,8 @@ package lint
 import (
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // planted holds small trees with known violations. want is a substring of the single expected finding, or
@@ -83,9 +85,7 @@ func TestPlanted(t *testing.T) {
 	for _, p := range planted {
 		t.Run(p.name, func(t *testing.T) {
 			tree := newTree()
-			if err := tree.add(p.path, []byte(p.text)); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, tree.add(p.path, []byte(p.text)))
 			found := p.find(tree)
 			switch {
 			case p.want == "" && len(found) > 0:

@@ -3,6 +3,8 @@ package lint
 import (
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestStaleTestSelectors(t *testing.T) {
@@ -17,9 +19,7 @@ func TestStaleTestSelectors(t *testing.T) {
 	} {
 		tree := newTree()
 		for _, f := range [][2]string{{"a/a_test.go", "package a\nfunc TestOne() {}\nfunc TestTwo() {}"}, {c.path, c.text}} {
-			if err := tree.add(f[0], []byte(f[1])); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, tree.add(f[0], []byte(f[1])))
 		}
 		found := staleTestSelectors(tree)
 		if c.want == "" && len(found) > 0 || c.want != "" && (len(found) != 1 || !strings.Contains(found[0].String(), c.want)) {

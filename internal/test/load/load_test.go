@@ -12,17 +12,14 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/test/history"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // startStubServer starts a server that replies pong to PING, accepts HELLO, and sends reply to every other
 // command. An empty reply closes the connection.
 func startStubServer(t *testing.T, pong, reply string) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
+	l := require.Listen(t)
 	go func() {
 		for {
 			conn, err := l.Accept()
@@ -92,10 +89,7 @@ func TestOutcomes(t *testing.T) {
 }
 
 func TestConnectionRefused(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := require.Listen(t)
 	l.Close()
 	client := Client(l.Addr().String(), 0)
 	defer client.Close()
@@ -142,9 +136,7 @@ func TestRunRecordsUniqueValues(t *testing.T) {
 func TestFill(t *testing.T) {
 	recorder := history.NewRecorder()
 	o := Options{Address: startStubServer(t, "+PONG\r\n", "+OK\r\n"), ReadOnly: 3, Databases: 1, MaxValue: 9, Prefix: "p-"}
-	if err := Fill(o, recorder); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, Fill(o, recorder))
 	if got := Touched(recorder.Operations()); !reflect.DeepEqual(got, o.ReadOnlyKeys()) || len(got[0]) != 3 || got[0][0] != "p-kept-0" {
 		t.Fatal(got)
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/test/planted"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // TestPatch checks that the patch applies, and that its switches match the listed bugs exactly.
@@ -16,9 +17,7 @@ func TestPatch(t *testing.T) {
 		t.Errorf("%v\n%s", err, out)
 	}
 	patch, err := os.ReadFile("bugs.patch")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	switches := map[planted.Bug]bool{}
 	for _, s := range regexp.MustCompile(`(?m)^\+.*`).FindAllString(string(patch), -1) {
 		for _, on := range regexp.MustCompile(`planted\.On\("(\w+)"\)`).FindAllStringSubmatch(s, -1) {

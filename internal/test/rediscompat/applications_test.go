@@ -17,6 +17,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -73,8 +74,8 @@ func TestApplications(t *testing.T) {
 	}
 	server := store.Servers[0]
 	enqueueDuring(t, queues, "live", server.Kill, func() {
-		check(t, server.Start())
-		check(t, testbed.WaitInSync(t.Context(), db, testbed.Servers, waitTimeout))
+		require.NoError(t, server.Start())
+		require.NoError(t, testbed.WaitInSync(t.Context(), db, testbed.Servers, waitTimeout))
 	})
 	awaitJobs(t, queues)
 
@@ -83,7 +84,7 @@ func TestApplications(t *testing.T) {
 			leader.Kill()
 		} else { // the leadership has moved to the clients' router
 			leader.Kill()
-			check(t, leader.Start())
+			require.NoError(t, leader.Start())
 		}
 	})
 	enqueueDuring(t, queues, "live") // the workers were blocked when the leader was killed
@@ -117,18 +118,18 @@ func installedApplications(t *testing.T) (installed []application) {
 // startGroup starts three routers and their servers as processes, and returns a client of a follower.
 func startGroup(t *testing.T) (*testbed.Processes, *redis.Client) {
 	store, err := testbed.New(testbed.Config{Binaries: buildBinaries(t), Dir: t.TempDir(), Routers: 3, Proxied: true})
-	check(t, err)
+	require.NoError(t, err)
 	t.Cleanup(store.Close)
-	check(t, store.Start(t.Context()))
+	require.NoError(t, store.Start(t.Context()))
 	follower := store.Routers[(slices.Index(store.Routers, awaitLeader(t, store))+1)%len(store.Routers)]
 	db := redis.NewClient(&redis.Options{Addr: follower.Flag("--clients")})
 	t.Cleanup(func() { db.Close() })
-	check(t, testbed.WaitInSync(t.Context(), db, testbed.Servers, waitTimeout))
+	require.NoError(t, testbed.WaitInSync(t.Context(), db, testbed.Servers, waitTimeout))
 	return store, db
 }
 
 func awaitLeader(t *testing.T, store *testbed.Processes) (leader *testbed.Program) {
-	check(t, testbed.Until(t.Context(), waitTimeout, "a router leads", func(context.Context) (bool, string) {
+	require.NoError(t, testbed.Until(t.Context(), waitTimeout, "a router leads", func(context.Context) (bool, string) {
 		leader = store.Leader()
 		return leader != nil, "none does"
 	}))
@@ -201,7 +202,7 @@ type deployment struct {
 // deploy starts an application's client, and a worker for the queue "live".
 func deploy(t *testing.T, a application, addr string) *deployment {
 	_, port, err := net.SplitHostPort(addr)
-	check(t, err)
+	require.NoError(t, err)
 	d := &deployment{application: a, port: port, replies: make(chan string, 100), done: map[string]bool{}, outstanding: map[string]bool{}}
 	d.ctx, d.stop = context.WithCancel(t.Context())
 	if !a.noJobs {
@@ -230,12 +231,12 @@ func (d *deployment) start(t *testing.T, handle func(line string), args ...strin
 	cmd := exec.CommandContext(d.ctx, d.run[0], slices.Concat(d.run[1:], []string{d.port}, args)...)
 	cmd.Dir = "testdata/applications"
 	in, err := cmd.StdinPipe()
-	check(t, err)
+	require.NoError(t, err)
 	out, err := cmd.StdoutPipe()
-	check(t, err)
+	require.NoError(t, err)
 	errors, err := cmd.StderrPipe()
-	check(t, err)
-	check(t, cmd.Start())
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() })
 	go func() {
 		eachLine(out, handle)
@@ -264,7 +265,7 @@ func (d *deployment) note(line string) {
 
 func (d *deployment) await(t *testing.T, goal string, reached func() bool) {
 	t.Helper()
-	check(t, testbed.Until(t.Context(), waitTimeout, d.name+": "+goal, func(context.Context) (ok bool, state string) {
+	require.NoError(t, testbed.Until(t.Context(), waitTimeout, d.name+": "+goal, func(context.Context) (ok bool, state string) {
 		d.locked(func() {
 			ok = reached()
 			state = fmt.Sprintf("%d jobs acknowledged, %d of them not done\n%s", d.acknowledged, len(d.outstanding), strings.Join(d.log, "\n"))

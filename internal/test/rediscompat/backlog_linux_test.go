@@ -13,6 +13,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -43,18 +44,18 @@ func TestBacklog(t *testing.T) {
 
 func startDirect(t *testing.T, routers int) *testbed.Processes {
 	store, err := testbed.New(testbed.Config{Binaries: buildBinaries(t), Dir: t.TempDir(), Routers: routers})
-	check(t, err)
+	require.NoError(t, err)
 	t.Cleanup(store.Close)
-	check(t, store.Start(t.Context()))
+	require.NoError(t, store.Start(t.Context()))
 	db := redis.NewClient(&redis.Options{Addr: store.Router.Flag("--clients")})
 	defer db.Close()
-	check(t, testbed.WaitInSync(t.Context(), db, testbed.Servers, waitTimeout))
+	require.NoError(t, testbed.WaitInSync(t.Context(), db, testbed.Servers, waitTimeout))
 	return store
 }
 
 func runBacklog(t *testing.T, a application, router *testbed.Program) {
 	_, port, err := net.SplitHostPort(router.Flag("--clients"))
-	check(t, err)
+	require.NoError(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*waitTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, a.run[0], slices.Concat(a.run[1:], []string{port, "backlog", strconv.Itoa(*backlogJobs)})...)
@@ -77,14 +78,14 @@ func runBacklogOnGroup(t *testing.T, a application) {
 		t.Errorf("the leader has changed:\n%s", leader.Tail(20))
 	}
 	peak, err := leader.PeakMemory()
-	check(t, err)
+	require.NoError(t, err)
 	t.Logf("the leader used at most %d MiB", peak>>20)
 }
 
 func countTakeovers(t *testing.T, store *testbed.Processes) (sum float64) {
 	for _, router := range store.Routers {
 		metrics, err := testbed.ScrapeMetrics(t.Context(), router.Flag("--ops"))
-		check(t, err)
+		require.NoError(t, err)
 		sum += metrics["ds_takeovers_total"]
 	}
 	if sum == 0 {

@@ -16,6 +16,7 @@ import (
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -125,7 +126,7 @@ func (j job) compare(t *testing.T, goJobs func() (string, error)) {
 		store.AwaitInSync()
 	})
 	restart(t, peer)
-	check(t, flush(ours.addr))
+	require.NoError(t, flush(ours.addr))
 	store.KillRouter()
 	store.StartRouter()
 	same("the router restarts", ours.work(), theirs.work())
@@ -138,7 +139,7 @@ func (j job) build(t *testing.T, goJobs func() (string, error)) []string {
 	switch j.run[0] {
 	case "go":
 		out, err := goJobs()
-		check(t, err)
+		require.NoError(t, err)
 		return []string{out, j.run[1]}
 	case "cc":
 		out := filepath.Join(t.TempDir(), "job")
@@ -160,16 +161,16 @@ type process struct {
 func open(t *testing.T, program []string, addr string) process {
 	t.Helper()
 	_, port, err := net.SplitHostPort(addr)
-	check(t, err)
+	require.NoError(t, err)
 	cmd := exec.CommandContext(t.Context(), program[0], append(program[1:len(program):len(program)], port)...)
 	cmd.Dir = "testdata/clients"
 	cmd.Env = append(os.Environ(), "NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs")
 	in, err := cmd.StdinPipe()
-	check(t, err)
+	require.NoError(t, err)
 	out, err := cmd.StdoutPipe()
-	check(t, err)
+	require.NoError(t, err)
 	cmd.Stderr = cmd.Stdout
-	check(t, cmd.Start())
+	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = in.Close()
 		_ = cmd.Wait()
@@ -226,9 +227,9 @@ func startRedis(t *testing.T) (peer *testbed.Program, addr string) {
 func restart(t *testing.T, peer *testbed.Program) {
 	t.Helper()
 	peer.Kill()
-	check(t, peer.Start())
+	require.NoError(t, peer.Start())
 	_, err := peer.WaitForLog(t.Context(), "Ready to accept connections")
-	check(t, err)
+	require.NoError(t, err)
 }
 
 // flush empties a store, using a new connection.

@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -26,12 +27,12 @@ func TestClusterCost(t *testing.T) {
 	var leaders [2]*redis.Client
 	for i, flags := range [][]string{nil, {"--cluster", "--announce", "a,b,c"}} {
 		store, err := testbed.New(testbed.Config{Binaries: buildBinaries(t), Dir: t.TempDir(), Routers: 3, Flags: flags})
-		check(t, err)
+		require.NoError(t, err)
 		t.Cleanup(store.Close)
-		check(t, store.Start(t.Context()))
+		require.NoError(t, store.Start(t.Context()))
 		leaders[i] = redis.NewClient(&redis.Options{Addr: awaitLeader(t, store).Flag("--clients")})
 		defer leaders[i].Close()
-		check(t, testbed.WaitInSync(t.Context(), leaders[i], testbed.Servers, waitTimeout))
+		require.NoError(t, testbed.WaitInSync(t.Context(), leaders[i], testbed.Servers, waitTimeout))
 	}
 	for _, command := range []string{"SET {k}__rand_int__ " + strings.Repeat("v", 100), "GET {k}__rand_int__", "MGET" + strings.Repeat(" {k}__rand_int__", 4)} {
 		const rounds = 7
@@ -54,10 +55,10 @@ func measureMicros(t *testing.T, leader *redis.Client, command []string) float64
 	const commands = 50_000
 	used := func() (seconds float64) {
 		info, err := leader.InfoMap(t.Context(), "cpu").Result()
-		check(t, err)
+		require.NoError(t, err)
 		for _, field := range []string{"used_cpu_sys", "used_cpu_user"} {
 			part, err := strconv.ParseFloat(info["CPU"][field], 64)
-			check(t, err)
+			require.NoError(t, err)
 			seconds += part
 		}
 		return seconds

@@ -18,6 +18,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -74,7 +75,7 @@ func compareExactly(t *testing.T, ours, theirs, script string) {
 func compareTopology(t *testing.T, ours, theirs trio) {
 	compare := func(ours, theirs string, commands ...string) {
 		commands = slices.Concat(commands, []string{"HELLO 3"}, commands)
-		check(t, testbed.Until(t.Context(), waitTimeout/4, "the replies are equal", func(context.Context) (bool, string) {
+		require.NoError(t, testbed.Until(t.Context(), waitTimeout/4, "the replies are equal", func(context.Context) (bool, string) {
 			got, want := difftest.Transcript(t, ours, commands...), difftest.Transcript(t, theirs, commands...)
 			var differences string
 			for i, command := range commands {
@@ -142,11 +143,11 @@ func checkTools(t *testing.T, dsctl, addr string) {
 		t.Helper()
 		if args[0] == "copy" {
 			p := &testbed.Program{Name: "dsctl copy", Binary: dsctl, Args: args}
-			check(t, p.Start())
+			require.NoError(t, p.Start())
 			defer p.Kill()
 			_, err := p.WaitForLog(t.Context(), "the initial copy is complete")
-			check(t, err)
-			check(t, p.Stop())
+			require.NoError(t, err)
+			require.NoError(t, p.Stop())
 		} else if out, err := exec.CommandContext(t.Context(), dsctl, args...).CombinedOutput(); err != nil {
 			t.Fatalf("dsctl %q: %v\n%s", args, err, out)
 		}
@@ -177,7 +178,7 @@ func checkSwitch(t *testing.T, ours trio) {
 		subscription := sentinel.Subscribe(t.Context(), "+switch-master")
 		defer subscription.Close()
 		_, err := subscription.Receive(t.Context())
-		check(t, err)
+		require.NoError(t, err)
 		subscriptions = append(subscriptions, subscription)
 	}
 	difftest.Transcript(t, ours.nodes[0], "DS LEAD 2")
@@ -197,11 +198,11 @@ func checkSwitch(t *testing.T, ours trio) {
 // checkIsolation kills two routers. The third must disconnect its subscriber, so that it looks elsewhere.
 func checkIsolation(t *testing.T, ours trio) {
 	conn, err := net.Dial("tcp", ours.sentinels[2])
-	check(t, err)
+	require.NoError(t, err)
 	defer conn.Close()
-	check(t, conn.SetDeadline(time.Now().Add(waitTimeout)))
+	require.NoError(t, conn.SetDeadline(time.Now().Add(waitTimeout)))
 	_, err = io.WriteString(conn, "SUBSCRIBE +switch-master\r\n")
-	check(t, err)
+	require.NoError(t, err)
 	ours.routers[0].Kill()
 	ours.routers[1].Kill()
 	if got, err := io.ReadAll(conn); err != nil || !strings.Contains(string(got), "subscribe") {
@@ -213,7 +214,7 @@ func checkIsolation(t *testing.T, ours trio) {
 // leads.
 func startRouterTrio(t *testing.T) (at trio) {
 	store, err := testbed.New(testbed.Config{Binaries: buildBinaries(t), Dir: t.TempDir(), Routers: 3, Flags: []string{"--cluster"}})
-	check(t, err)
+	require.NoError(t, err)
 	t.Cleanup(store.Close)
 	port := func() string { return strconv.Itoa(int(testbed.FreePort().Port())) }
 	clients, sentinel := port(), port()
@@ -224,7 +225,7 @@ func startRouterTrio(t *testing.T) (at trio) {
 		r.Args = append(r.Args, "--clients", at.nodes[n], "--sentinel", at.sentinels[n], "--announce", strings.Join(at.nodes, ","))
 	}
 	at.routers = store.Routers
-	check(t, store.Start(t.Context()))
+	require.NoError(t, store.Start(t.Context()))
 	awaitLeader(t, store)
 	db := redis.NewClient(&redis.Options{Addr: at.nodes[0]})
 	defer db.Close()
@@ -239,12 +240,12 @@ func startRedisTrio(t *testing.T) (at trio) {
 	run := func(ready, config string, flags ...string) string {
 		addr, dir := testbed.FreePort(), t.TempDir()
 		file := filepath.Join(dir, "redis.conf")
-		check(t, os.WriteFile(file, fmt.Appendf(nil, "bind 127.0.0.1\nport %d\ndir %s\n%s\n", addr.Port(), dir, config), 0o600))
+		require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "bind 127.0.0.1\nport %d\ndir %s\n%s\n", addr.Port(), dir, config), 0o600))
 		p := &testbed.Program{Name: "redis-server", Binary: "redis-server", Args: append([]string{file}, flags...)}
-		check(t, p.Start())
+		require.NoError(t, p.Start())
 		t.Cleanup(p.Kill)
 		_, err := p.WaitForLog(t.Context(), ready)
-		check(t, err)
+		require.NoError(t, err)
 		return addr.String()
 	}
 	var buses []uint16
@@ -256,13 +257,13 @@ func startRedisTrio(t *testing.T) (at trio) {
 	master := difftest.Transcript(t, at.nodes[0], "CLUSTER MYID", "CLUSTER ADDSLOTSRANGE 0 16383")[0][1:]
 	for _, replica := range at.nodes[1:] {
 		difftest.Transcript(t, replica, fmt.Sprint("CLUSTER MEET ", strings.Replace(at.nodes[0], ":", " ", 1), " ", buses[0]))
-		check(t, testbed.Until(t.Context(), waitTimeout, "a Redis replicates", func(context.Context) (bool, string) {
+		require.NoError(t, testbed.Until(t.Context(), waitTimeout, "a Redis replicates", func(context.Context) (bool, string) {
 			reply := difftest.Transcript(t, replica, "CLUSTER REPLICATE "+master)[0]
 			return reply == "+OK", reply
 		}))
 	}
 	// CLUSTER SLOTS omits replicas that have not received a write.
-	check(t, testbed.Until(t.Context(), waitTimeout, "both replicas have a write", func(context.Context) (bool, string) {
+	require.NoError(t, testbed.Until(t.Context(), waitTimeout, "both replicas have a write", func(context.Context) (bool, string) {
 		replies := difftest.Transcript(t, at.nodes[0], "SET a 1", "DEL a", "WAIT 2 100")
 		return replies[0] == "+OK" && replies[2] == ":2", fmt.Sprint(replies)
 	}))

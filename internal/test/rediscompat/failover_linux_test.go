@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // failoverClient is a program in testdata/failover. Its last argument is its name, which is also its key.
@@ -56,12 +58,12 @@ var deadHost = leaderFault{
 var leaderFaults = []leaderFault{
 	{
 		"killed leader", 3 * time.Second,
-		func(_ *testing.T, s *site) { s.routers[0].Kill() }, func(t *testing.T, s *site) { check(t, s.routers[0].Start()) },
+		func(_ *testing.T, s *site) { s.routers[0].Kill() }, func(t *testing.T, s *site) { require.NoError(t, s.routers[0].Start()) },
 	},
 	{
 		"frozen leader", 10 * time.Second,
-		func(t *testing.T, s *site) { check(t, s.routers[0].Signal(syscall.SIGSTOP)) },
-		func(t *testing.T, s *site) { check(t, s.routers[0].Signal(syscall.SIGCONT)) },
+		func(t *testing.T, s *site) { require.NoError(t, s.routers[0].Signal(syscall.SIGSTOP)) },
+		func(t *testing.T, s *site) { require.NoError(t, s.routers[0].Signal(syscall.SIGCONT)) },
 	},
 	deadHost,
 }
@@ -198,13 +200,13 @@ func (s *site) runCelery(t *testing.T) {
 	producer := startProducer()
 	worker.awaitWrites(t, time.Time{})
 	hold := filepath.Join(s.dir, "hold")
-	check(t, os.WriteFile(hold, nil, 0o644))
+	require.NoError(t, os.WriteFile(hold, nil, 0o644))
 	worker.await(t, "a job is running", func() bool {
 		return slices.ContainsFunc(worker.log, func(line string) bool { return strings.HasSuffix(line, " holding") })
 	})
 	s.unplug(t, 0)
 	died := time.Now()
-	check(t, os.Remove(hold))
+	require.NoError(t, os.Remove(hold))
 	checkPauses(t, "dead host, busy worker", []*counter{producer, worker}, died, 30*time.Second)
 	drain(producer)
 

@@ -17,6 +17,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/sys/certs"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -34,12 +35,12 @@ func startSite(t *testing.T, secure bool, flags ...string) *site {
 	binaries := buildBinaries(t)
 	s := &site{network: newNetwork(t), dir: t.TempDir()}
 	_, err := certs.Generate(s.dir, []string{"router-0", "router-1", "router-2", "localhost"})
-	check(t, err)
+	require.NoError(t, err)
 	if secure {
 		s.password = "sesame"
 		flags = append(flags, "--requirepass", s.password, "--tls-port", "6390", "--tls-cert-file", certs.CertFile, "--tls-key-file", certs.KeyFile)
 	}
-	check(t, os.WriteFile(filepath.Join(s.dir, "secret"), []byte(strings.Repeat("5e", 32)), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(s.dir, "secret"), []byte(strings.Repeat("5e", 32)), 0o600))
 	for n, h := range s.hosts {
 		number := strconv.Itoa(n)
 		s.routers[n] = &testbed.Program{Name: "router-" + number, Binary: "nsenter", Dir: "router-" + number, Args: h.enter(s.dir, slices.Concat([]string{
@@ -49,7 +50,7 @@ func startSite(t *testing.T, secure bool, flags ...string) *site {
 		s.servers[n] = &testbed.Program{Name: "server-" + number, Binary: "nsenter", Dir: "server-" + number, Args: h.enter(s.dir,
 			binaries.Server, "--router", "router-0:7400,router-1:7400,router-2:7400", "--number", number, "--secret-file", "secret", "--ops", ":8401")}
 		for _, p := range []*testbed.Program{s.routers[n], s.servers[n]} {
-			check(t, p.Start())
+			require.NoError(t, p.Start())
 			t.Cleanup(func() {
 				if p.Kill(); t.Failed() && p == s.routers[n] {
 					t.Logf("%s:\n%s", p.Name, p.Tail(30))
@@ -57,7 +58,7 @@ func startSite(t *testing.T, secure bool, flags ...string) *site {
 			})
 		}
 		_, err = s.routers[n].WaitForLog(t.Context(), "router started")
-		check(t, err)
+		require.NoError(t, err)
 		s.admin[n] = redis.NewClient(&redis.Options{Addr: hostAddress(n) + ":6379", Password: s.password, Dialer: s.clients.dial, MaxRetries: -1})
 		t.Cleanup(func() { s.admin[n].Close() })
 	}
@@ -70,7 +71,7 @@ func (s *site) restoreOrder(t *testing.T) { makeFirstRouterLead(t, s.admin[1]) }
 
 // makeFirstRouterLead waits until router 0 leads, and all routers and servers are in sync.
 func makeFirstRouterLead(t *testing.T, db *redis.Client) {
-	check(t, testbed.Until(t.Context(), waitTimeout, "router 0 leads two followers", func(ctx context.Context) (bool, string) {
+	require.NoError(t, testbed.Until(t.Context(), waitTimeout, "router 0 leads two followers", func(ctx context.Context) (bool, string) {
 		reply, err := db.Do(ctx, "DS", "ROUTERS").Slice()
 		var states []any
 		for _, router := range reply {
@@ -81,7 +82,7 @@ func makeFirstRouterLead(t *testing.T, db *redis.Client) {
 		}
 		return slices.Equal(states, []any{"leads", "follows", "follows"}), fmt.Sprint(states, err)
 	}))
-	check(t, testbed.WaitInSync(t.Context(), db, testbed.Servers, waitTimeout))
+	require.NoError(t, testbed.WaitInSync(t.Context(), db, testbed.Servers, waitTimeout))
 }
 
 var (
@@ -93,10 +94,10 @@ var (
 // manual in them.
 func (s *site) installExamples(t *testing.T) {
 	files, err := filepath.Glob("testdata/failover/*")
-	check(t, err)
+	require.NoError(t, err)
 	for _, file := range files {
 		text, err := os.ReadFile(file)
-		check(t, err)
+		require.NoError(t, err)
 		program := exampleComment.ReplaceAllStringFunc(string(text), func(comment string) string {
 			m := exampleComment.FindStringSubmatch(comment)
 			code := readExample(t, m[2])
@@ -109,7 +110,7 @@ func (s *site) installExamples(t *testing.T) {
 			}
 			return indented.String()
 		})
-		check(t, os.WriteFile(filepath.Join(s.dir, filepath.Base(file)), []byte(program), 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join(s.dir, filepath.Base(file)), []byte(program), 0o644))
 	}
 }
 
@@ -117,11 +118,11 @@ func (s *site) installExamples(t *testing.T) {
 func readExample(t *testing.T, name string) []byte {
 	if strings.HasPrefix(name, "docs/examples/") {
 		code, err := os.ReadFile("../../../" + name)
-		check(t, err)
+		require.NoError(t, err)
 		return code
 	}
 	manual, err := os.ReadFile("../../../docs/connecting.md")
-	check(t, err)
+	require.NoError(t, err)
 	block := regexp.MustCompile("(?ms)^#+ " + name + "\n.*?^```\\w+\n(.*?)^```").FindSubmatch(manual)
 	if block == nil {
 		t.Fatalf("docs/connecting.md has no example under the heading %q", name)
@@ -157,9 +158,9 @@ func (s *site) startCounter(t *testing.T, name string, argv ...string) *counter 
 		cmd.Env = append(cmd.Env, "PASSWORD="+s.password)
 	}
 	out, err := cmd.StdoutPipe()
-	check(t, err)
+	require.NoError(t, err)
 	cmd.Stderr = cmd.Stdout
-	check(t, cmd.Start())
+	require.NoError(t, cmd.Start())
 	ended := make(chan struct{})
 	c := &counter{name: name, stop: func() { cancel(); <-ended }}
 	t.Cleanup(c.stop)
@@ -219,7 +220,7 @@ func (c *counter) restart() (now time.Time) {
 // awaitWaitingWorker waits until a client of router 0 is blocked in BRPOP.
 func (s *site) awaitWaitingWorker(t *testing.T) {
 	waits := regexp.MustCompile(`laddr=` + hostAddress(0) + `:.* flags=b .*cmd=brpop`)
-	check(t, testbed.Until(t.Context(), waitTimeout, "the worker waits at router 0", func(ctx context.Context) (bool, string) {
+	require.NoError(t, testbed.Until(t.Context(), waitTimeout, "the worker waits at router 0", func(ctx context.Context) (bool, string) {
 		list, err := s.admin[0].ClientList(ctx).Result()
 		return waits.MatchString(list), fmt.Sprint(list, err)
 	}))

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -20,7 +21,7 @@ var buildOnce = sync.OnceValues(func() (_ testbed.Binaries, err error) {
 
 func buildBinaries(t *testing.T) testbed.Binaries {
 	binaries, err := buildOnce()
-	check(t, err)
+	require.NoError(t, err)
 	return binaries
 }
 

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // host is a pair of network and mount namespaces. It is the ID of the process that keeps them.
@@ -44,7 +45,7 @@ func newNetwork(t *testing.T) *network {
 	for n := range w.hosts {
 		names += fmt.Sprintf("%s router-%d\n", hostAddress(n), n)
 	}
-	check(t, os.WriteFile(file, []byte(names), 0o644))
+	require.NoError(t, os.WriteFile(file, []byte(names), 0o644))
 	w.clients = newHost(t, file)
 	w.clients.ip(t, "link add hub type bridge", "address add 10.0.0.1/24 dev hub", "link set hub up")
 	for n := range w.hosts {
@@ -72,11 +73,11 @@ func (w *network) plug(t *testing.T, n int) {
 func newHost(t *testing.T, hostsFile string) host {
 	cmd := exec.Command("unshare", "--net", "--mount", "sh", "-ec", `mount --bind "$0" /etc/hosts; ip link set lo up; echo ready; exec cat`, hostsFile)
 	in, err := cmd.StdinPipe() // cat exits when it is closed
-	check(t, err)
+	require.NoError(t, err)
 	out, err := cmd.StdoutPipe()
-	check(t, err)
+	require.NoError(t, err)
 	cmd.Stderr = cmd.Stdout
-	check(t, cmd.Start())
+	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = in.Close()
 		_ = cmd.Wait()

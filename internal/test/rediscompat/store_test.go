@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // start runs an idle store with two servers until the test ends, and returns its address.
@@ -18,20 +19,13 @@ func start(t *testing.T) string {
 		Deadline: 20 * time.Second, AwayAfter: time.Minute, // no server times out, however busy the machine is
 		ScriptOperations: 50_000_000, ScriptBytes: 1 << 30, // one scripting test packs 200,000 numbers
 	})
-	check(t, router.Start())
+	require.NoError(t, router.Start())
 	t.Cleanup(router.TurnOff)
 	for n := range 2 {
 		server := embed.Server(embed.ServerConfig{Router: router.ServersAddr(), Number: n, Data: filepath.Join(dir, fmt.Sprint("server-", n))})
-		check(t, server.Start())
+		require.NoError(t, server.Start())
 		t.Cleanup(server.TurnOff)
 	}
-	check(t, router.AwaitInSync(t.Context()))
+	require.NoError(t, router.AwaitInSync(t.Context()))
 	return router.ClientsAddr()
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // units are the files of Redis' test suite that apply to the store, slowest first.
@@ -54,16 +55,16 @@ func TestRedisSuite(t *testing.T) {
 // runUnit runs one test file and returns its results.
 func runUnit(t *testing.T, sources, unit string, ports int) []line {
 	host, port, err := net.SplitHostPort(start(t))
-	check(t, err)
+	require.NoError(t, err)
 	dir := unpack(t, sources)
 	list, err := filepath.Abs(exclusionFile)
-	check(t, err)
+	require.NoError(t, err)
 	cmd := exec.CommandContext(t.Context(), "./runtest", "--single", unit, "--host", host, "--port", port, "--baseport", fmt.Sprint(ports),
 		"--portcount", "100", "--durable", "--ignore-encoding", "--ignore-digest", "--no-latency", "--timeout", "600", "--skipfile", list,
 		"--tags", "-needs:debug -needs:repl")
 	if cmd.Dir = dir; unit == "unit/dump" {
 		_, target, err := net.SplitHostPort(start(t))
-		check(t, err)
+		require.NoError(t, err)
 		cmd.Env = append(os.Environ(), "DS_TARGET_PORT="+target)
 	}
 	text, err := cmd.CombinedOutput()
@@ -87,18 +88,18 @@ func unpack(t *testing.T, sources string) string {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}
-	check(t, os.Mkdir(filepath.Join(dir, "src"), 0o755))
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "src"), 0o755))
 	for _, tool := range []string{"redis-cli", "redis-benchmark"} {
-		check(t, os.Symlink(difftest.Need(t, tool, "redis-tools"), filepath.Join(dir, "src", tool)))
+		require.NoError(t, os.Symlink(difftest.Need(t, tool, "redis-tools"), filepath.Join(dir, "src", tool)))
 	}
 	edit := func(unit, from, to string) {
 		path := filepath.Join(dir, "tests/unit", unit+".tcl")
 		code, err := os.ReadFile(path)
-		check(t, err)
+		require.NoError(t, err)
 		if !strings.Contains(string(code), from) {
 			t.Fatalf("%s has no %q", path, from)
 		}
-		check(t, os.WriteFile(path, []byte(strings.ReplaceAll(string(code), from, to)), 0o644))
+		require.NoError(t, os.WriteFile(path, []byte(strings.ReplaceAll(string(code), from, to)), 0o644))
 	}
 	dropEncodingSettings(t, dir)
 	shortenFuzzers(t, dir)
@@ -160,8 +161,8 @@ func dropEncodingSettings(t *testing.T, dir string) {
 	for _, unit := range units {
 		path := filepath.Join(dir, "tests", unit+".tcl")
 		code, err := os.ReadFile(path)
-		check(t, err)
-		check(t, os.WriteFile(path, override.ReplaceAll(command.ReplaceAll(code, []byte("list")), nil), 0o644))
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(path, override.ReplaceAll(command.ReplaceAll(code, []byte("list")), nil), 0o644))
 	}
 }
 
@@ -192,12 +193,12 @@ func shortenFuzzers(t *testing.T, dir string) {
 	for _, f := range fuzzers {
 		path := filepath.Join(dir, "tests/unit", f[0]+".tcl")
 		code, err := os.ReadFile(path)
-		check(t, err)
+		require.NoError(t, err)
 		before, test, _ := strings.Cut(string(code), f[1])
 		if !strings.Contains(test, f[2]) {
 			t.Fatalf("%s has no %q after %q", path, f[2], f[1])
 		}
-		check(t, os.WriteFile(path, []byte(before+f[1]+strings.Replace(test, f[2], f[3], 1)), 0o644))
+		require.NoError(t, os.WriteFile(path, []byte(before+f[1]+strings.Replace(test, f[2], f[3], 1)), 0o644))
 	}
 }
 
@@ -240,7 +241,7 @@ func (l *exclusion) covers(name string) bool {
 func readExclusions(t *testing.T) (list []*exclusion) {
 	t.Helper()
 	text, err := os.ReadFile(exclusionFile)
-	check(t, err)
+	require.NoError(t, err)
 	reason := ""
 	for l := range strings.Lines(string(text)) {
 		l = strings.TrimSuffix(l, "\n")

@@ -19,6 +19,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/history"
 	"github.com/distributedstorage/ds/internal/test/leakcheck"
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -84,9 +85,7 @@ func TestWalk(t *testing.T) {
 		proceed()
 		c.StartServer(1)
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 }
 
 // Another client damages the data of every workload, as a faulty store would.
@@ -109,9 +108,7 @@ func TestEveryCheckerFails(t *testing.T) {
 		r.StopLoad()
 		for _, d := range damages {
 			db := load.PatientClient(c.Addr(), d.database)
-			if err := errors.Join(db.Do(t.Context(), d.command...).Err(), db.Close()); err != nil {
-				t.Fatal(err)
-			}
+			require.NoError(t, errors.Join(db.Do(t.Context(), d.command...).Err(), db.Close()))
 		}
 	})
 	if !errors.Is(err, ErrViolated) || check.Keys(r.Findings, check.PointInTime) == 0 || check.Keys(r.Findings, check.Live) == 0 {
@@ -129,9 +126,7 @@ func TestLossIsNamed(t *testing.T) {
 	t.Parallel()
 	c, recorder := embedtest.New(t, embed.RouterConfig{Sweep: embed.SweepOff}), history.NewRecorder()
 	o := load.Options{Address: c.Addr(), Databases: 1, ReadOnly: 20, MaxValue: 200}
-	if err := load.Fill(o, recorder); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, load.Fill(o, recorder))
 	server := c.Copies(0, "kept-7")[0]
 	c.KillServer(server)
 	c.Lose(server, 0, "kept-7")
@@ -161,9 +156,7 @@ func TestLostBufferIsNamed(t *testing.T) {
 		proceed()
 		r.StopLoad()
 		c.KillRouter()
-		if err := os.RemoveAll(filepath.Join(filepath.Dir(c.Dir(0)), router)); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.RemoveAll(filepath.Join(filepath.Dir(c.Dir(0)), router)))
 		c.StartServer(0)
 		c.StartServer(1)
 		c.Adopt()

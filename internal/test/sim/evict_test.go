@@ -9,6 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // runCommand runs a command on one key, and reports whether it found the key.
@@ -42,9 +43,7 @@ func TestEviction(t *testing.T) {
 				case 150:
 					s.Servers[1].Kill()
 				case 350:
-					if err := s.Servers[1].Start(); err != nil {
-						t.Fatal(err)
-					}
+					require.NoError(t, s.Servers[1].Start())
 				}
 				s.runCommand(command.Set, fmt.Sprintf("key:%06d", i), value, command.Args{Flags: command.PX, N: 1e6 + int64(i)})
 				if i%10 == 0 {

@@ -8,6 +8,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // A key's only replica acknowledges a write, and is wiped while the reply waits for the end of a router
@@ -28,9 +29,7 @@ func TestOnlyReplicaIsWipedBeforeTheReply(t *testing.T) {
 	}
 	server.Kill()
 	server.Wipe()
-	if err := server.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, server.Start())
 	s.Pass(200)
 	read := send(command.Get, nil)
 	if s.Pass(200); s.answers[write] != "OK" || s.answers[read] != "nil" {

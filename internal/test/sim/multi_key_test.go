@@ -11,6 +11,7 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/resp/resptest"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // harness sends single-key and multi-key commands to a world, and records the replies.
@@ -29,9 +30,7 @@ func (s *harness) crash(synced bool) {
 		s.Router.Sync()
 	}
 	s.Router.Kill()
-	if err := s.Router.Start(); err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, s.Router.Start())
 	s.Pass(5000)
 }
 
@@ -50,13 +49,9 @@ func newHarness(t *testing.T, change func(*step.Config)) *harness {
 		}
 		s.answers[r.Tag] = resptest.FormatReply(&r, b)
 	}
-	if err := s.Router.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Router.Start())
 	for _, srv := range s.Servers {
-		if err := srv.Start(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, srv.Start())
 	}
 	s.Settle()
 	s.Pass(200)
@@ -279,9 +274,7 @@ func TestMultiKeyIsRefusedAtomically(t *testing.T) {
 	s.want("BUSY", fmt.Sprintf("mset %s %s %s 2", at0, strings.Repeat("x", 400), at1))
 	s.want("1", "get "+string(at1))
 	for _, srv := range s.Servers[:2] {
-		if err := srv.Start(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, srv.Start())
 	}
 	s.Pass(3000)
 	s.want("[1 1]", fmt.Sprintf("mget %s %s", at0, at1))
@@ -304,9 +297,7 @@ func TestMultiKeyFailureIsNotShared(t *testing.T) {
 	leave(1)
 	s.want("OK", fmt.Sprintf("set %s v", l))
 	s.Router.Kill()
-	if err := s.Router.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Router.Start())
 	s.Pass(5000)
 	first := s.send(false, fmt.Sprintf("mget %s %s", k, l))
 	s.want("BUSY", fmt.Sprintf("del %s %s", k, l))

@@ -1,18 +1,18 @@
 package sim
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
+)
 
 // TestServerReachability checks that a stopping server does not count as reachable, and that a server
 // linked to a replaced router does not count as healthy for the new one.
 func TestServerReachability(t *testing.T) {
 	w := New(2, 1)
-	if err := w.Router.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, w.Router.Start())
 	for _, s := range w.Servers {
-		if err := s.Start(); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, s.Start())
 	}
 	w.Settle()
 	w.Pass(200)
@@ -25,9 +25,7 @@ func TestServerReachability(t *testing.T) {
 		t.Error("a stopping server counts as reachable")
 	}
 	w.Fork()
-	if err := w.Router.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, w.Router.Start())
 	w.Settle()
 	if stays.Healthy() {
 		t.Error("a server linked to the paused router counts as healthy for the new one")

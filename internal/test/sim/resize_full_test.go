@@ -11,6 +11,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // newFullStore returns a store whose servers are all full, and have hints that they do not accept. The servers
@@ -67,9 +68,7 @@ func (s *harness) growFullStore(old int, w status.Resize) {
 				srv.Disk.Capacity = wire.CapacityAvailable
 			}
 		}
-		if err := s.Router.Audit(); err != nil {
-			s.t.Fatal(err)
-		}
+		require.NoError(s.t, s.Router.Audit())
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
@@ -199,15 +200,11 @@ func heading(d *datadriven.TestData) string {
 func (s *scenario) checkTrace(name string, rewrite bool) {
 	now := strings.TrimPrefix(s.log.String(), "\n")
 	if rewrite {
-		if err := os.WriteFile(name, []byte(now), 0o644); err != nil {
-			s.t.Fatal(err)
-		}
+		require.NoError(s.t, os.WriteFile(name, []byte(now), 0o644))
 		return
 	}
 	b, err := os.ReadFile(name)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, err)
 	was, is := strings.SplitAfter(string(b), "\n"), strings.SplitAfter(now, "\n")
 	for i := range max(len(was), len(is)) {
 		if i < len(was) && i < len(is) && was[i] == is[i] {

@@ -18,6 +18,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // TestScenarios runs the data-driven scenarios in testdata. Each file describes one world and its expected
@@ -66,9 +67,7 @@ import (
 func TestScenarios(t *testing.T) {
 	rewrite := flag.Lookup("rewrite").Value // datadriven's flag, which rewrites the expected output
 	rewriteTraces := *rewritePromises || rewrite.String() == "true"
-	if err := rewrite.Set(strconv.FormatBool(*rewritePromises)); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, rewrite.Set(strconv.FormatBool(*rewritePromises)))
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		if strings.HasPrefix(path, "testdata/fuzz/") || strings.HasPrefix(path, traces) {
 			return // seeds of FuzzScenario, and the traces
@@ -78,9 +77,7 @@ func TestScenarios(t *testing.T) {
 		s.checkTrace(filepath.Join(traces, filepath.Base(path)), rewriteTraces)
 	})
 	names, err := os.ReadDir(traces)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for _, trace := range names {
 		if _, err := os.Stat(filepath.Join("testdata", trace.Name())); err != nil {
 			t.Errorf("remove %s/%s: there is no such scenario", traces, trace.Name())
@@ -208,16 +205,12 @@ func (s *scenario) newWorld(d *datadriven.TestData) {
 	s.w.Config.ReadOne = d.HasArg("read")
 	s.w.Router.OnReply = s.reply
 	s.w.Quiet = true
-	if err := s.w.Router.Start(); err != nil {
-		s.t.Fatal(err)
-	}
+	require.NoError(s.t, s.w.Router.Start())
 	for n, srv := range s.w.Servers {
 		if n == down {
 			continue
 		}
-		if err := srv.Start(); err != nil {
-			s.t.Fatal(err)
-		}
+		require.NoError(s.t, srv.Start())
 	}
 	s.w.Settle()
 	s.w.Pass(200)
@@ -293,9 +286,7 @@ func (s *scenario) router(args []datadriven.CmdArg) {
 	switch args[0].Key {
 	case "start":
 		s.setBudgets(args[1:])
-		if err := r.Start(); err != nil {
-			s.t.Fatal(err)
-		}
+		require.NoError(s.t, r.Start())
 	case "stop":
 		r.Stop()
 	case "kill":
@@ -336,9 +327,7 @@ func (s *scenario) router(args []datadriven.CmdArg) {
 			s.t.Fatalf("the journal has no value of %s", key)
 		}
 	case "reopen":
-		if err := r.Reopen(); err != nil {
-			s.t.Fatal(err)
-		}
+		require.NoError(s.t, r.Reopen())
 	default:
 		s.t.Fatalf("router %s", args[0].Key)
 	}
@@ -370,9 +359,7 @@ func (s *scenario) server(args []datadriven.CmdArg) {
 	for _, a := range args[1:] {
 		switch a.Key {
 		case "start":
-			if err := srv.Start(); err != nil {
-				s.t.Fatal(err)
-			}
+			require.NoError(s.t, srv.Start())
 		case "kill":
 			srv.Kill()
 		case "stop":

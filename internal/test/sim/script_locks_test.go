@@ -9,6 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // addJob derives a key from a counter, as job queues do.
@@ -124,9 +125,7 @@ func TestScriptWaitsForAdmission(t *testing.T) {
 	s.Router.Kill()
 	s.Servers[0].Kill()
 	s.Servers[1].Kill()
-	if err := s.Router.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, s.Router.Start())
 	s.Pass(Config().AwayMillis / 2)
 	s.send(false, "set "+first+" 1")
 	s.want("OK", "set "+second+" 1")

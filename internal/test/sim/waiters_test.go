@@ -6,6 +6,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // A client is blocked on a key whose repair fails. Reading the key queues that repair, so the failure must
@@ -20,9 +21,7 @@ func TestFailedRepairDoesNotWakeWaiters(t *testing.T) {
 	s.want("1", "del q")
 	s.Pass(200) // the hint exceeds the table's budget, and becomes a dirty flag
 	intact.Disk.ReadFails = true
-	if err := stale.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, stale.Start())
 	s.Pass(200)
 	// Clients' reads skip a slow replica at first, and then succeed on their second attempt. Repairs have none.
 	stale.HoldOut = true

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 var work = Work{Command: "SET", Value: 3, Keys: 20, Depth: 2, Then: "WAIT 1 0"}
@@ -26,9 +28,7 @@ func TestBatch(t *testing.T) {
 // serve accepts one client and sends a reply for each request.
 func serve(t *testing.T, answer func(n int) string) netip.AddrPort {
 	l, err := net.Listen("tcp4", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { l.Close() })
 	go func() {
 		conn, err := l.Accept()

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestMedian(t *testing.T) {
@@ -63,9 +65,7 @@ func TestTable(t *testing.T) {
 
 func TestCompareReadsWhatWasWritten(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "run.json")
-	if err := example(20).Write(name); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, example(20).Write(name))
 	before, err := Read(name)
 	if err != nil || !reflect.DeepEqual(before, example(20)) {
 		t.Fatalf("read %+v, %v", before, err)

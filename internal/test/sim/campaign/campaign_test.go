@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 var (
@@ -65,9 +67,7 @@ const tablesFile = "tables.md"
 func checkTable(t *testing.T, name string, lines []string) {
 	t.Helper()
 	b, err := os.ReadFile(tablesFile)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	begin, end := "<!-- "+name+" -->\n", "<!-- end of "+name+" -->"
 	before, rest, ok1 := strings.Cut(string(b), begin)
 	table, after, ok2 := strings.Cut(rest, end)
@@ -76,9 +76,7 @@ func checkTable(t *testing.T, name string, lines []string) {
 	}
 	want := strings.Join(lines, "\n") + "\n"
 	if *rewrite {
-		if err := os.WriteFile(tablesFile, []byte(before+begin+want+end+after), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(tablesFile, []byte(before+begin+want+end+after), 0o600))
 		return
 	}
 	if table != want {

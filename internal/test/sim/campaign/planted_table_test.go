@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/test/planted"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // caughtRow is a planted bug's row in tables.md: the violated promise, and the seeds needed to catch it.
@@ -20,9 +21,7 @@ type caughtRow struct {
 func readTable(t *testing.T) map[string]caughtRow {
 	t.Helper()
 	b, err := os.ReadFile(tablesFile)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	_, rest, _ := strings.Cut(string(b), "<!-- planted bugs -->\n")
 	table, _, _ := strings.Cut(rest, "<!-- end of planted bugs -->")
 	rows := map[string]caughtRow{}

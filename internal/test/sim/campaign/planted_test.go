@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/test/planted"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // plantedSeeds is the number of seeds within which each planted bug must be caught.
@@ -44,9 +45,7 @@ func requireBugs(t *testing.T) {
 
 func plant(t *testing.T, b planted.Bug) {
 	t.Helper()
-	if err := planted.Plant(b); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, planted.Plant(b))
 }
 
 // catchBug runs the campaign with a planted bug until it is caught in the expected way.

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/test/planted"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // TestReport checks that a report has everything needed to understand and reproduce a failure, and that
@@ -47,9 +48,7 @@ func checkReplay(t *testing.T, text string, f FailedSeed) {
 		case "-without-keys":
 			p.Excluded.Keys, err = ParseNumbers(value)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	if p.Excluded == (Exclusions{}) {
 		t.Errorf("no client and no key was left out: %s", strings.Join(words, " "))

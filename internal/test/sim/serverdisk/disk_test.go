@@ -8,6 +8,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func write(key, value string, version uint64) replica.Write {
@@ -43,18 +44,15 @@ func TestPowerLossAtEveryPoint(t *testing.T) {
 		v := NewDurable(kv.ID{1}, coverage)
 		f := &Faults{PowerAt: at}
 		s, err := v.Open(f)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		synced, err := fill(t, s, 1, 40+uint64(at%4))
 		if err != nil && !errors.Is(err, ErrPower) {
 			t.Fatal(err)
 		}
 		s.Crash(at % 5)
 		f.PowerAt = at % 3
-		if s, err = v.Open(f); err != nil {
-			t.Fatal(err)
-		}
+		s, err = v.Open(f)
+		require.NoError(t, err)
 		for i := uint64(1); i <= synced; i++ {
 			if _, _, _, status := s.Read(0, fmt.Append(nil, "key", i), nil); status != wire.StatusOK {
 				t.Fatalf("power cut %d: record %d of %d has status %d", at, i, synced, status)
@@ -74,9 +72,7 @@ func TestPowerLossAtEveryPoint(t *testing.T) {
 func TestUnsyncedWritesSurviveProcessExit(t *testing.T) {
 	v := NewDurable(kv.ID{1}, &Coverage{})
 	s, err := v.Open(&Faults{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	for i := uint64(1); i < 20; i++ {
 		if _, err := s.Apply([]replica.Write{write("key", fmt.Sprint(i), i)}, make([]replica.Outcome, 1)); err != nil {
 			t.Fatal(err)
@@ -97,9 +93,7 @@ func TestBadDisk(t *testing.T) {
 		v := NewDurable(kv.ID{1}, &Coverage{})
 		now := &Faults{}
 		s, err := v.Open(now)
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if _, err := fill(t, s, 1, 9); err != nil {
 			t.Fatal(err)
 		}
@@ -108,9 +102,8 @@ func TestBadDisk(t *testing.T) {
 			t.Errorf("%s: %v", want, err)
 		}
 		s.Crash(2)
-		if s, err = v.Open(now); err != nil {
-			t.Fatal(err)
-		}
+		s, err = v.Open(now)
+		require.NoError(t, err)
 		s.Crash(0)
 	}
 }
@@ -119,9 +112,7 @@ func TestBadDisk(t *testing.T) {
 func TestNoSpace(t *testing.T) {
 	for _, v := range []Volume{NewModel(kv.ID{1}), NewDurable(kv.ID{1}, &Coverage{})} {
 		s, err := v.Open(&Faults{Capacity: wire.CapacityLow})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		out := make([]replica.Outcome, 1)
 		if _, err := s.Apply([]replica.Write{write("key", "value", 1)}, out); err != nil || out[0].Code != wire.NoSpace {
 			t.Errorf("outcome %+v, %v", out[0], err)
@@ -140,9 +131,7 @@ func TestCorruption(t *testing.T) {
 	for i := range 30 {
 		v := NewDurable(kv.ID{1}, coverage)
 		s, err := v.Open(&Faults{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 		if _, err := fill(t, s, 1, 40); err != nil {
 			t.Fatal(err)
 		}
@@ -150,9 +139,8 @@ func TestCorruption(t *testing.T) {
 		hit := s.Corrupt(0, key)
 		_, _ = fill(t, s, 100, 30)
 		s.Crash(0)
-		if s, err = v.Open(&Faults{}); err != nil {
-			t.Fatal(err)
-		}
+		s, err = v.Open(&Faults{})
+		require.NoError(t, err)
 		if _, _, _, status := s.Read(0, key, nil); hit != (status == wire.StatusCorrupt) {
 			t.Errorf("%s has status %d, damaged %v", key, status, hit)
 		}

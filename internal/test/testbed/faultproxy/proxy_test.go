@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -21,40 +23,31 @@ type rig struct {
 
 func newRig(t *testing.T) *rig {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
-	t.Cleanup(func() { l.Close() })
+	l := require.Listen(t)
 	p, err := New()
-	check(t, err)
+	require.NoError(t, err)
 	t.Cleanup(p.Close)
 	p.Upstream(l.Addr().String())
 	near, err := net.Dial("tcp", p.Addr())
-	check(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { near.Close() })
 	far, err := l.Accept()
-	check(t, err)
+	require.NoError(t, err)
 	t.Cleanup(func() { far.Close() })
 	r := &rig{p, near, far}
 	r.until(t, func(made, _ int) bool { return made == 1 })
 	return r
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func (r *rig) send(t *testing.T, text string) {
 	t.Helper()
 	_, err := r.near.Write([]byte(text))
-	check(t, err)
+	require.NoError(t, err)
 }
 
 func (r *rig) expectData(t *testing.T, want string) {
 	t.Helper()
-	check(t, r.far.SetReadDeadline(time.Now().Add(10*time.Second)))
+	require.NoError(t, r.far.SetReadDeadline(time.Now().Add(10*time.Second)))
 	got := make([]byte, len(want))
 	if _, err := io.ReadFull(r.far, got); err != nil || string(got) != want {
 		t.Fatalf("%q arrived (%v), want %q", got, err, want)
@@ -63,7 +56,7 @@ func (r *rig) expectData(t *testing.T, want string) {
 
 func (r *rig) expectSilence(t *testing.T) {
 	t.Helper()
-	check(t, r.far.SetReadDeadline(time.Now().Add(50*time.Millisecond)))
+	require.NoError(t, r.far.SetReadDeadline(time.Now().Add(50*time.Millisecond)))
 	if n, err := r.far.Read(make([]byte, 1)); n > 0 || err == io.EOF {
 		t.Fatalf("%d bytes arrived, error %v", n, err)
 	}
@@ -90,10 +83,10 @@ func TestDropIsOneWay(t *testing.T) {
 	r.send(t, "lost")
 	r.expectSilence(t)
 	_, err := r.far.Write([]byte("back"))
-	check(t, err)
+	require.NoError(t, err)
 	got := make([]byte, 4)
 	_, err = io.ReadFull(r.near, got)
-	check(t, err)
+	require.NoError(t, err)
 	r.Heal()
 	r.send(t, "found")
 	r.expectData(t, "found")
@@ -114,7 +107,7 @@ func TestResetInTheMiddle(t *testing.T) {
 	r := newRig(t)
 	r.Up(Rules{ResetAfter: 2})
 	r.send(t, "abc")
-	check(t, r.far.SetReadDeadline(time.Now().Add(10*time.Second)))
+	require.NoError(t, r.far.SetReadDeadline(time.Now().Add(10*time.Second)))
 	if got, err := io.ReadAll(r.far); err == nil || len(got) > 2 {
 		t.Errorf("%q arrived, error %v", got, err)
 	}
@@ -175,25 +168,24 @@ func TestFramesAreGivenWhole(t *testing.T) {
 		frames = append(frames, frame)
 		return append(frame, frame...)
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
+	l := require.Listen(t)
 	defer l.Close()
 	r.Upstream(l.Addr().String())
 	r.Up(Rules{Frames: twice})
 	near, err := net.Dial("tcp", r.Addr())
-	check(t, err)
+	require.NoError(t, err)
 	defer near.Close()
 	far, err := l.Accept()
-	check(t, err)
+	require.NoError(t, err)
 	defer far.Close()
 	frame := append(binary.LittleEndian.AppendUint32(nil, 3), "abc"...)
 	for _, b := range frame {
 		_, err := near.Write([]byte{b})
-		check(t, err)
+		require.NoError(t, err)
 	}
 	got := make([]byte, 2*len(frame))
 	_, err = io.ReadFull(far, got)
-	check(t, err)
+	require.NoError(t, err)
 	if want := append(frame, frame...); !bytes.Equal(got, want) || len(frames) != 1 {
 		t.Errorf("%q arrived, of %q", got, frames)
 	}

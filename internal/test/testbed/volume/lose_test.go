@@ -6,6 +6,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestLosesJustTheKey(t *testing.T) {
@@ -18,15 +19,15 @@ func TestLosesJustTheKey(t *testing.T) {
 		batch = append(batch, replica.Write{DB: 3, Head: head, Key: []byte(key), Value: value})
 	}
 	before, err := store.Apply(batch, make([]replica.Outcome, len(batch)))
-	must(t, err)
+	require.NoError(t, err)
 	_, err = store.Sync()
-	must(t, err)
-	must(t, store.Close())
+	require.NoError(t, err)
+	require.NoError(t, store.Close())
 
 	if err := run([]string{"lose", folder, "2", "lost"}); err == nil {
 		t.Fatal("a key of another database was lost")
 	}
-	must(t, run([]string{"lose", folder, "3", "lost"}))
+	require.NoError(t, run([]string{"lose", folder, "3", "lost"}))
 
 	store = open(t, folder)
 	defer store.Close()
@@ -44,13 +45,6 @@ func TestLosesJustTheKey(t *testing.T) {
 func open(t *testing.T, folder string) *valuelog.Store {
 	t.Helper()
 	store, err := valuelog.Open(folder, valuelog.Options{})
-	must(t, err)
+	require.NoError(t, err)
 	return store
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -4,25 +4,21 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func write(t *testing.T, path, text string) {
 	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o644))
 }
 
 func TestCopyReplaces(t *testing.T) {
 	from, to := t.TempDir(), t.TempDir()
 	write(t, filepath.Join(from, "a", "b"), "old")
 	write(t, filepath.Join(to, "a", "newer"), "x")
-	if err := run([]string{"copy", from, to}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, run([]string{"copy", from, to}))
 	if text, err := os.ReadFile(filepath.Join(to, "a", "b")); err != nil || string(text) != "old" {
 		t.Fatalf("%q %v", text, err)
 	}
@@ -34,9 +30,7 @@ func TestCopyReplaces(t *testing.T) {
 func TestEmptyKeepsTheFolder(t *testing.T) {
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "a", "b"), "x")
-	if err := run([]string{"empty", dir}); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, run([]string{"empty", dir}))
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 0 {
 		t.Fatalf("%v %v", left, err)
 	}

@@ -1,13 +1,13 @@
 package account
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
 	"os"
 	"slices"
-	"sort"
 	"strings"
 	"text/tabwriter"
 
@@ -80,13 +80,8 @@ func Kinds(counts map[string]int64) string {
 	if len(counts) == 0 {
 		return "none"
 	}
-	kinds := make([]string, 0, len(counts))
-	for kind := range counts {
-		kinds = append(kinds, kind)
-	}
-	sort.Slice(kinds, func(i, j int) bool {
-		a, b := kinds[i], kinds[j]
-		return counts[a] > counts[b] || counts[a] == counts[b] && a < b
+	kinds := slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
+		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b))
 	})
 	for i, kind := range kinds {
 		kinds[i] = fmt.Sprintf("%s %d", kind, counts[kind])

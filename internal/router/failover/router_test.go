@@ -286,13 +286,13 @@ func TestTwoVolumesAreLost(t *testing.T) {
 func (s *store) wantValue(n int, key, value string) {
 	s.t.Helper()
 	c := s.client(n)
-	require.NoError(s.t, testbed.Until(s.t.Context(), waitTimeout, "it has the key", func(ctx context.Context) (bool, string) {
+	s.await("it has the key", func(ctx context.Context) error {
 		got, err := c.Get(ctx, key).Result()
 		if err == nil && got != value {
 			s.t.Errorf("router %d has %q", n, got)
 		}
-		return err == nil, fmt.Sprint(err)
-	}))
+		return err
+	})
 }
 
 // Every router serves clients, whichever is the leader, and the routers can be restarted one at a time.

@@ -98,10 +98,7 @@ func TestPasswordIsNotDisclosed(t *testing.T) {
 // await waits until check returns no error.
 func (s *store) await(description string, check func(context.Context) error) {
 	s.t.Helper()
-	require.NoError(s.t, testbed.Until(s.t.Context(), waitTimeout, description, func(ctx context.Context) (bool, string) {
-		err := check(ctx)
-		return err == nil, fmt.Sprint(err)
-	}))
+	require.NoError(s.t, testbed.Retry(s.t.Context(), waitTimeout, description, check))
 }
 
 // handOver makes router n the leader.

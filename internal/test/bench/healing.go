@@ -97,10 +97,8 @@ func (h *healer) awaitState(ctx context.Context, is func(state string) bool) err
 		if is(servers[1].State) {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(5 * time.Millisecond):
+		if err := sleep(ctx, 5*time.Millisecond); err != nil {
+			return err
 		}
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write what follows from each case into its table")
@@ -17,9 +19,7 @@ const arrow = "→"
 func Run(t *testing.T, file string, eval func(t *testing.T, events string) string) {
 	t.Helper()
 	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	var after strings.Builder
 	for block := range strings.SplitSeq(strings.TrimSpace(string(text)), "\n\n") {
 		lines, width := strings.Split(block, "\n"), 0
@@ -44,8 +44,6 @@ func Run(t *testing.T, file string, eval func(t *testing.T, events string) strin
 		after.WriteString("\n")
 	}
 	if *rewrite {
-		if err := os.WriteFile(file, []byte(strings.TrimSpace(after.String())+"\n"), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, os.WriteFile(file, []byte(strings.TrimSpace(after.String())+"\n"), 0o644))
 	}
 }

@@ -1,8 +1,9 @@
 package check
 
 import (
+	"maps"
 	"runtime"
-	"sort"
+	"slices"
 	"sync"
 	"time"
 
@@ -24,11 +25,7 @@ func Run(ops []history.Operation, final Final, o Options) []Finding {
 		o.Timeout = 20 * time.Second
 	}
 	registers := splitByKey(ops)
-	keys := make([]string, 0, len(registers))
-	for key := range registers {
-		keys = append(keys, key)
-	}
-	sort.Strings(keys)
+	keys := slices.Sorted(maps.Keys(registers))
 
 	var mu sync.Mutex
 	var all []Finding
@@ -58,13 +55,11 @@ func forEachKey(keys []string, f func(string)) {
 	work := make(chan string)
 	var done sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {
-		done.Add(1)
-		go func() {
-			defer done.Done()
+		done.Go(func() {
 			for key := range work {
 				f(key)
 			}
-		}()
+		})
 	}
 	for _, key := range keys {
 		work <- key

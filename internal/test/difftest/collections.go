@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // RunCollections is like Run, for commands on lists, hashes, sets and sorted sets. The programs take turns in
@@ -148,9 +150,7 @@ func (p *collectionProgram) exchange(to *peer, list []command) []reply {
 			p.t.Fatalf("%v on %s: %v", list[i], to.conn.RemoteAddr(), err)
 		}
 	}
-	if err := <-sent; err != nil {
-		p.t.Fatal(err)
-	}
+	require.NoError(p.t, <-sent)
 	return replies
 }
 
@@ -235,9 +235,7 @@ func (p *collectionProgram) readEvents(subscriber *peer) (events [][2]string) {
 		}
 		events = append(events, [2]string{strings.TrimPrefix(r.list[2].text, "__keyspace"), r.list[3].text})
 	}
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	require.NoError(p.t, err)
 	slices.SortStableFunc(events, func(a, b [2]string) int { return cmp.Compare(a[0], b[0]) })
 	return events
 }

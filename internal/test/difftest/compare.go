@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // rule selects how two replies are compared.
@@ -84,9 +86,7 @@ func compareHalfClose(t *testing.T, p pair) {
 		if err == nil {
 			err = p.conn.(interface{ CloseWrite() error }).CloseWrite()
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, err)
 	}
 	got, err1 := io.ReadAll(p.store.in)
 	want, err2 := io.ReadAll(p.redis.in)
@@ -116,9 +116,7 @@ func compare(t *testing.T, a, b *peer, list []command) bool {
 		data = encode(data, c.words)
 	}
 	for _, p := range []*peer{a, b} {
-		if err := p.send(data); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, p.send(data))
 	}
 	for _, c := range list {
 		got, err1 := a.read()

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // comparedFields matches the INFO fields that must be equal after the same commands. It excludes PING,
@@ -32,9 +34,7 @@ func compareCounters(t *testing.T, a, b *peer) {
 func counters(t *testing.T, p *peer) map[string]bool {
 	t.Helper()
 	r, err := p.call("INFO", "all")
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	found := map[string]bool{}
 	for line := range strings.Lines(r.text) {
 		if comparedFields.MatchString(line) {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // replyTimeout bounds the wait for a reply.
@@ -28,9 +30,7 @@ func dial(t testing.TB, addr string) *peer {
 		network = "unix"
 	}
 	conn, err := net.Dial(network, addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { conn.Close() })
 	return &peer{conn, bufio.NewReader(conn)}
 }

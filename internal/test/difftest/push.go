@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"unicode"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // conversations are scripts for several clients. A line holds a client's name and its commands, pipelined
@@ -182,9 +184,7 @@ func (p *clientSet) client(name string) *peer {
 		useRESP3(p.t, c)
 	}
 	id, err := c.call("CLIENT", "ID")
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	require.NoError(p.t, err)
 	p.ids[name] = id.text
 	return c
 }
@@ -203,9 +203,7 @@ func (p *clientSet) runLine(line string) string {
 		data = encode(data, strings.Fields(c))
 	}
 	sender := p.client(name)
-	if err := sender.send(data); err != nil {
-		p.t.Fatal(err)
-	}
+	require.NoError(p.t, sender.send(data))
 	heard := []string{name + ": " + p.drain(sender)}
 	for other, c := range p.clients {
 		if c != sender {
@@ -221,15 +219,11 @@ func (p *clientSet) runLine(line string) string {
 
 // drain returns a client's pending output. Messages and replies may arrive in either order.
 func (p *clientSet) drain(c *peer) string {
-	if err := c.send(encode(nil, []string{"PING", endMarker})); err != nil {
-		p.t.Fatal(err)
-	}
+	require.NoError(p.t, c.send(encode(nil, []string{"PING", endMarker})))
 	var list []string
 	for {
 		r, err := c.read()
-		if err != nil {
-			p.t.Fatal(err)
-		}
+		require.NoError(p.t, err)
 		if strings.Contains(r.String(), endMarker) {
 			break
 		}

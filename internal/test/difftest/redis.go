@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // Need returns the path of a program from the Debian package pkg. If the program is missing, the test is
@@ -33,20 +35,14 @@ func StartRedis(t testing.TB, settings ...string) string {
 	t.Helper()
 	program := Need(t, "redis-server", "redis-server")
 	dir, err := os.MkdirTemp("", "redis") // the path of a socket must be short
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	socket := filepath.Join(dir, "s")
 	cmd := exec.Command(program, append([]string{"--port", "0", "--unixsocket", socket, "--save", "", "--appendonly", "no", "--dir", dir}, settings...)...)
 	cmd.Env = append(os.Environ(), "LC_ALL=C") // SORT ALPHA follows the locale
 	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
 	lines := bufio.NewScanner(out)
 	ready := false
 	for !ready && lines.Scan() {

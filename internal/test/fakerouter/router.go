@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // Router stores strings in memory and implements the few commands that a client needs. SetReply overrides
@@ -38,9 +40,7 @@ func Start(t testing.TB, addr string) *Router {
 func StartProtected(t testing.TB, addr, password string) *Router {
 	t.Helper()
 	l, err := net.Listen("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, err)
 	r := &Router{listener: l, password: password}
 	r.mu.data, r.mu.scripts, r.mu.conns = map[int]map[string]string{}, map[string]any{}, map[net.Conn]bool{}
 	r.running.Go(r.accept)

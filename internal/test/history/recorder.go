@@ -1,6 +1,7 @@
 package history
 
 import (
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -49,11 +50,7 @@ func (r *Recorder) Writes() int64 { return r.writes.Load() }
 func (r *Recorder) Faults() map[string]int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	counts := make(map[string]int64, len(r.mu.faults))
-	for kind, n := range r.mu.faults {
-		counts[kind] = n
-	}
-	return counts
+	return maps.Clone(r.mu.faults)
 }
 
 // Operations returns all recorded operations. All workers must have stopped.

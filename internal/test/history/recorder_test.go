@@ -27,13 +27,11 @@ func TestCounts(t *testing.T) {
 	var done sync.WaitGroup
 	for range 4 {
 		l := r.Log()
-		done.Add(1)
-		go func() {
-			defer done.Done()
+		done.Go(func() {
 			l.Add(Operation{Kind: Write, Key: "a", Value: "x"})
 			l.Add(Operation{Kind: Delete, Key: "a", Outcome: Failed, Fault: "BUSY"})
 			l.Add(Operation{Kind: Read, Key: "a"})
-		}()
+		})
 	}
 	done.Wait()
 	if r.Acknowledged() != 4 || r.Writes() != 8 || r.Faults()["BUSY"] != 4 || len(r.Operations()) != 12 {

@@ -93,9 +93,10 @@ func TestServersDiskFullThenFreed(t *testing.T) {
 	})
 }
 
-// moveServers kills the servers and moves their volumes to one small disk. The load must be stopped.
+// moveServers stops the load, kills the servers, moves their volumes to one small disk, and restarts them.
 func (s *scenario) moveServers(mib int) (disk string) {
 	s.Helper()
+	s.run.StopLoad()
 	disk = s.T.TempDir()
 	mount(s.T, disk, mib)
 	for i, p := range s.Servers {
@@ -104,6 +105,8 @@ func (s *scenario) moveServers(mib int) (disk string) {
 		p.Dir = filepath.Join(disk, strconv.Itoa(i))
 		require.NoError(s.T, os.CopyFS(p.Dir, os.DirFS(from)))
 	}
+	s.start(0, 1, 2)
+	s.awaitInSync()
 	return disk
 }
 
@@ -111,10 +114,7 @@ func (s *scenario) moveServers(mib int) (disk string) {
 // space for new records.
 func TestServersShareAFullDisk(t *testing.T) {
 	runScenario(t, func(s *scenario) {
-		s.run.StopLoad()
 		disk := s.moveServers(12 * diskMiB)
-		s.start(0, 1, 2)
-		s.awaitInSync()
 		db := s.connect(spareDB)
 		value, keys := strings.Repeat("large", 50<<10), []string{}
 		set := func(ctx context.Context, key string) error { return db.Set(ctx, key, value, 0).Err() }
@@ -140,7 +140,7 @@ func TestServersShareAFullDisk(t *testing.T) {
 	})
 }
 
-// moveRouter stops the load, kills the router, and moves its volume to a small disk.
+// moveRouter stops the load, kills the router, moves its volume to a small disk, and restarts it.
 func (s *scenario) moveRouter(mib int) {
 	s.Helper()
 	s.run.StopLoad()
@@ -149,6 +149,8 @@ func (s *scenario) moveRouter(mib int) {
 	mount(s.T, s.Router.Dir, mib)
 	require.NoError(s.T, os.RemoveAll(s.Router.Dir+"-old/ballast")) // it would fill a small disk
 	require.NoError(s.T, os.CopyFS(s.Router.Dir, os.DirFS(s.Router.Dir+"-old")))
+	s.startRouter()
+	s.awaitInSync()
 }
 
 // The router starts in the space that its ballast file reserves, after every kill, although another program
@@ -156,8 +158,6 @@ func (s *scenario) moveRouter(mib int) {
 func TestRouterStartsOnAFullDisk(t *testing.T) {
 	runScenario(t, func(s *scenario) {
 		s.moveRouter(4 * diskMiB)
-		s.startRouter()
-		s.awaitInSync()
 		s.run.StartLoad(s.ctx)
 		s.Router.Kill()
 		for range 3 {
@@ -174,8 +174,6 @@ func TestRouterStartsOnAFullDisk(t *testing.T) {
 func TestRoutersDiskIsFull(t *testing.T) {
 	runScenario(t, func(s *scenario) {
 		s.moveRouter(diskMiB)
-		s.startRouter()
-		s.awaitInSync()
 		s.run.StartLoad(s.ctx)
 		fill(s.T, s.Router.Dir, 0)
 		s.Servers[1].Kill()
@@ -192,8 +190,6 @@ func TestRoutersDiskIsFull(t *testing.T) {
 func TestBufferFillsTheRoutersDisk(t *testing.T) {
 	runScenario(t, func(s *scenario) {
 		s.moveRouter(4 * diskMiB)
-		s.startRouter()
-		s.awaitInSync()
 		for _, p := range s.Servers {
 			p.Kill()
 		}
@@ -345,10 +341,7 @@ func (s *scenario) writeLargeValues(db *redis.Client, bytes int) {
 // drained in order, which frees space for new jobs. So can a stream.
 func TestQueueIsDrainedOnAFullDisk(t *testing.T) {
 	runScenario(t, func(s *scenario) {
-		s.run.StopLoad()
 		disk := s.moveServers(6 * diskMiB)
-		s.start(0, 1, 2)
-		s.awaitInSync()
 		db := s.connect(spareDB)
 		job := func(n int) string { return fmt.Sprintf("%01000d", n) }
 		const batch = 100

@@ -4,8 +4,9 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
+	"maps"
 	"path"
-	"sort"
+	"slices"
 	"strings"
 )
 
@@ -97,12 +98,7 @@ func newTypes(t *tree) *typed {
 }
 
 func (all *typed) dirs() []string {
-	dirs := make([]string, 0, len(all.files))
-	for dir := range all.files {
-		dirs = append(dirs, dir)
-	}
-	sort.Strings(dirs)
-	return dirs
+	return slices.Sorted(maps.Keys(all.files))
 }
 
 // check type-checks a package and the repository packages that it imports.

@@ -117,23 +117,11 @@ func installedApplications(t *testing.T) (installed []application) {
 
 // startGroup starts three routers and their servers as processes, and returns a client of a follower.
 func startGroup(t *testing.T) (*testbed.Processes, *redis.Client) {
-	store, err := testbed.New(testbed.Config{Binaries: buildBinaries(t), Dir: t.TempDir(), Routers: 3, Proxied: true})
-	require.NoError(t, err)
-	t.Cleanup(store.Close)
-	require.NoError(t, store.Start(t.Context()))
+	store := startStore(t, testbed.Config{Routers: 3, Proxied: true})
 	follower := store.Routers[(slices.Index(store.Routers, awaitLeader(t, store))+1)%len(store.Routers)]
 	db := redis.NewClient(&redis.Options{Addr: follower.Flag("--clients")})
 	t.Cleanup(func() { db.Close() })
-	require.NoError(t, testbed.WaitInSync(t.Context(), db, testbed.Servers, waitTimeout))
 	return store, db
-}
-
-func awaitLeader(t *testing.T, store *testbed.Processes) (leader *testbed.Program) {
-	require.NoError(t, testbed.Until(t.Context(), waitTimeout, "a router leads", func(context.Context) (bool, string) {
-		leader = store.Leader()
-		return leader != nil, "none does"
-	}))
-	return leader
 }
 
 // compareApplications runs the ordinary operations at both addresses, and returns the deployments at the

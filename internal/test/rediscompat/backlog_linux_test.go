@@ -11,8 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -37,20 +35,9 @@ func TestBacklog(t *testing.T) {
 				return
 			}
 			t.Parallel()
-			runBacklog(t, a, startDirect(t, 1).Router)
+			runBacklog(t, a, startStore(t, testbed.Config{Routers: 1}).Router)
 		})
 	}
-}
-
-func startDirect(t *testing.T, routers int) *testbed.Processes {
-	store, err := testbed.New(testbed.Config{Binaries: buildBinaries(t), Dir: t.TempDir(), Routers: routers})
-	require.NoError(t, err)
-	t.Cleanup(store.Close)
-	require.NoError(t, store.Start(t.Context()))
-	db := redis.NewClient(&redis.Options{Addr: store.Router.Flag("--clients")})
-	defer db.Close()
-	require.NoError(t, testbed.WaitInSync(t.Context(), db, testbed.Servers, waitTimeout))
-	return store
 }
 
 func runBacklog(t *testing.T, a application, router *testbed.Program) {
@@ -71,7 +58,7 @@ func runBacklog(t *testing.T, a application, router *testbed.Program) {
 
 // runBacklogOnGroup also checks that the leader stays, and logs its memory.
 func runBacklogOnGroup(t *testing.T, a application) {
-	store := startDirect(t, 3)
+	store := startStore(t, testbed.Config{Routers: 3})
 	leader, before := awaitLeader(t, store), countTakeovers(t, store)
 	runBacklog(t, a, leader)
 	if countTakeovers(t, store) != before || store.Leader() != leader {

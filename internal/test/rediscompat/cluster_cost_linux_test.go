@@ -26,13 +26,9 @@ func TestClusterCost(t *testing.T) {
 	difftest.Need(t, "redis-benchmark", "redis-tools")
 	var leaders [2]*redis.Client
 	for i, flags := range [][]string{nil, {"--cluster", "--announce", "a,b,c"}} {
-		store, err := testbed.New(testbed.Config{Binaries: buildBinaries(t), Dir: t.TempDir(), Routers: 3, Flags: flags})
-		require.NoError(t, err)
-		t.Cleanup(store.Close)
-		require.NoError(t, store.Start(t.Context()))
+		store := startStore(t, testbed.Config{Routers: 3, Flags: flags})
 		leaders[i] = redis.NewClient(&redis.Options{Addr: awaitLeader(t, store).Flag("--clients")})
 		defer leaders[i].Close()
-		require.NoError(t, testbed.WaitInSync(t.Context(), leaders[i], testbed.Servers, waitTimeout))
 	}
 	for _, command := range []string{"SET {k}__rand_int__ " + strings.Repeat("v", 100), "GET {k}__rand_int__", "MGET" + strings.Repeat(" {k}__rand_int__", 4)} {
 		const rounds = 7

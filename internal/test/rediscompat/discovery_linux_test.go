@@ -213,9 +213,7 @@ func checkIsolation(t *testing.T, ours trio) {
 // startRouterTrio starts a store whose routers have the same ports at three loopback addresses. Router 0
 // leads.
 func startRouterTrio(t *testing.T) (at trio) {
-	store, err := testbed.New(testbed.Config{Binaries: buildBinaries(t), Dir: t.TempDir(), Routers: 3, Flags: []string{"--cluster"}})
-	require.NoError(t, err)
-	t.Cleanup(store.Close)
+	store := defineStore(t, testbed.Config{Routers: 3, Flags: []string{"--cluster"}})
 	port := func() string { return strconv.Itoa(int(testbed.FreePort().Port())) }
 	clients, sentinel := port(), port()
 	for n := range store.Routers {

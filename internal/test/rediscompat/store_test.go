@@ -6,8 +6,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/internal/test/require"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 // start runs an idle store with two servers until the test ends, and returns its address.
@@ -28,4 +31,31 @@ func start(t *testing.T) string {
 	}
 	require.NoError(t, router.AwaitInSync(t.Context()))
 	return router.ClientsAddr()
+}
+
+// defineStore returns a store of processes that has not been started. It is closed when the test ends.
+func defineStore(t *testing.T, c testbed.Config) *testbed.Processes {
+	c.Binaries, c.Dir = buildBinaries(t), t.TempDir()
+	store, err := testbed.New(c)
+	require.NoError(t, err)
+	t.Cleanup(store.Close)
+	return store
+}
+
+// startStore starts a store of processes, and waits until every router reports the servers in sync.
+func startStore(t *testing.T, c testbed.Config) *testbed.Processes {
+	store := defineStore(t, c)
+	require.NoError(t, store.Start(t.Context()))
+	for _, router := range store.Routers {
+		db := redis.NewClient(&redis.Options{Addr: router.Flag("--clients")})
+		defer db.Close()
+		require.NoError(t, testbed.WaitInSync(t.Context(), db, testbed.Servers, waitTimeout))
+	}
+	return store
+}
+
+func awaitLeader(t *testing.T, store *testbed.Processes) *testbed.Program {
+	leader, err := store.WaitForLeader(t.Context())
+	require.NoError(t, err)
+	return leader
 }

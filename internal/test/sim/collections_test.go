@@ -33,10 +33,7 @@ func newEmptyPagedWorld(configure func(*step.Config)) *pagedWorld {
 	x.Config.HotBytes = 0
 	configure(&x.Config)
 	x.Router.OnReply = func(r step.Reply, _ []byte) { x.reply = &r }
-	must(x.Router.Start())
-	for _, s := range x.Servers {
-		must(s.Start())
-	}
+	x.startAll()
 	x.Pass(200)
 	return x
 }
@@ -58,8 +55,7 @@ func parseStatement(line string) step.Statement {
 	argv, args := bytes.Fields([]byte(line)), command.Args{}
 	cmd := command.Table[slices.IndexFunc(command.Table, func(c *command.Command) bool { return c.Name == string(argv[0]) })]
 	cmd.ParseArgs(argv, &args, Databases)
-	statement := step.NewStatement(cmd, argv, &args, 0)
-	return statement
+	return step.NewStatement(cmd, argv, &args, 0)
 }
 
 func (x *pagedWorld) sendStatement(s step.Statement) {
@@ -208,9 +204,7 @@ func TestTreeThatEndsDuringASweep(t *testing.T) {
 	x.Router.Stop()
 	x.Config.LaneOperations = 7 // the pass lists one partition at a time
 	must(x.Router.Start())
-	for x.Settle(); !x.Router.Vitals().Collecting; x.Tick() {
-		x.Settle()
-	}
+	x.awaitPass()
 	x.SettlePartly(kv.Partitions * 3 / 2) // all anchors, and half of the pages
 	for _, line := range []string{"rpush new" + strings.Repeat(" element", 60), "set new string"} {
 		for x.send(line); x.reply == nil; {

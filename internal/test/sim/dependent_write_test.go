@@ -18,9 +18,7 @@ func TestWriteThatDependsOnAnotherKeyDoesNotAppearLate(t *testing.T) {
 			s.want("OK", "mset a 1")
 			holders := s.Holders(kv.HashKey(0, []byte("b")).Partition())
 			ahead, behind := s.Servers[holders[0]], s.Servers[holders[1]]
-			behind.Unplugged = true
-			behind.Disconnect()
-			s.Settle()
+			s.unplug(behind)
 			s.Router.HoldSync = true
 			send(s)
 			s.Settle()

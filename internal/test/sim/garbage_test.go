@@ -44,12 +44,12 @@ func (x *pagedWorld) listHolders() (first, second *Server) {
 	return x.Servers[holders[0]], x.Servers[holders[1]]
 }
 
-func (x *pagedWorld) unplug(servers ...*Server) {
+func (w *World) unplug(servers ...*Server) {
 	for _, s := range servers {
 		s.Unplugged = true
 		s.Disconnect()
 	}
-	x.Settle()
+	w.Settle()
 }
 
 // awaitNoPages reconnects all servers, and returns an error if pages or anchors stay.

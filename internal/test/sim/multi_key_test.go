@@ -34,6 +34,14 @@ func (s *harness) crash(synced bool) {
 	s.Pass(5000)
 }
 
+// startAll starts the router, and then every server.
+func (w *World) startAll() {
+	must(w.Router.Start())
+	for _, s := range w.Servers {
+		must(s.Start())
+	}
+}
+
 func newHarness(t *testing.T, change func(*step.Config)) *harness {
 	cfg := Config()
 	cfg.Geometry = placement.New(3, 1, 4)
@@ -49,10 +57,7 @@ func newHarness(t *testing.T, change func(*step.Config)) *harness {
 		}
 		s.answers[r.Tag] = resptest.FormatReply(&r, b)
 	}
-	require.NoError(t, s.Router.Start())
-	for _, srv := range s.Servers {
-		require.NoError(t, srv.Start())
-	}
+	s.startAll()
 	s.Settle()
 	s.Pass(200)
 	return s
@@ -287,14 +292,9 @@ func TestMultiKeyIsRefusedAtomically(t *testing.T) {
 func TestMultiKeyFailureIsNotShared(t *testing.T) {
 	s := newHarness(t, func(c *step.Config) { c.BufferCap = 200 })
 	k, l := s.KeyAt("k", 0, 0), s.KeyAt("l", 0, 0)
-	leave := func(n int) {
-		s.Servers[n].Unplugged = true
-		s.Servers[n].Disconnect()
-		s.Settle()
-	}
-	leave(0)
+	s.unplug(s.Servers[0])
 	s.want("OK", fmt.Sprintf("set %s v", k))
-	leave(1)
+	s.unplug(s.Servers[1])
 	s.want("OK", fmt.Sprintf("set %s v", l))
 	s.Router.Kill()
 	require.NoError(t, s.Router.Start())

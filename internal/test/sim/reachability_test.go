@@ -10,10 +10,7 @@ import (
 // linked to a replaced router does not count as healthy for the new one.
 func TestServerReachability(t *testing.T) {
 	w := New(2, 1)
-	require.NoError(t, w.Router.Start())
-	for _, s := range w.Servers {
-		require.NoError(t, s.Start())
-	}
+	w.startAll()
 	w.Settle()
 	w.Pass(200)
 	stops, stays := w.Servers[0], w.Servers[1]

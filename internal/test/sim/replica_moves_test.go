@@ -30,10 +30,7 @@ func newMoveTest(seed uint64) *moveTest {
 		x.w.Config.TableBudget = 300 // hints collapse into dirty partitions
 	}
 	x.w.Router.OnReply = x.recordReply
-	must(x.w.Router.Start())
-	for _, s := range x.w.Servers {
-		must(s.Start())
-	}
+	x.w.startAll()
 	for n := range placement.Server(3) {
 		x.keys = append(x.keys, x.w.KeyAt("k", 0, n))
 	}

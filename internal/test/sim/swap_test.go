@@ -210,9 +210,7 @@ func TestSwapWaitsForUnansweredWrites(t *testing.T) {
 	s := newHarness(t, nil)
 	holders := s.Holders(kv.HashKey(0, []byte("k")).Partition())
 	ahead, behind := s.Servers[holders[0]], s.Servers[holders[1]]
-	behind.Unplugged = true
-	behind.Disconnect()
-	s.Settle()
+	s.unplug(behind)
 	s.Router.HoldSync = true
 	s.send(false, "set k v")
 	s.Settle()

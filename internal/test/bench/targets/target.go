@@ -92,9 +92,8 @@ func (p *Target) Restart(name string, wiped bool) error {
 func (p *Target) awaitReply(ctx context.Context, command ...any) error {
 	client := redis.NewClient(&redis.Options{Addr: p.Addr.String(), DisableIdentity: true, ReadTimeout: startTimeout, Protocol: 2})
 	defer client.Close()
-	return testbed.Until(ctx, startTimeout, p.Name+" responds", func(ctx context.Context) (bool, string) {
-		err := client.Do(ctx, command...).Err()
-		return err == nil, fmt.Sprint(err)
+	return testbed.Retry(ctx, startTimeout, p.Name+" responds", func(ctx context.Context) error {
+		return client.Do(ctx, command...).Err()
 	})
 }
 

@@ -2,7 +2,9 @@ package faultproxy
 
 import (
 	"errors"
+	"maps"
 	"net"
+	"slices"
 	"sync"
 	"time"
 )
@@ -46,8 +48,7 @@ func Listen(address string) (*Proxy, error) {
 	}
 	p := &Proxy{listener: l, up: newDirection(), down: newDirection()}
 	p.mu.pairs = map[*pair]struct{}{}
-	p.running.Add(1)
-	go p.accept()
+	p.running.Go(p.accept)
 	return p, nil
 }
 
@@ -121,15 +122,10 @@ func (p *Proxy) Close() {
 func (p *Proxy) list() []*pair {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var list []*pair
-	for c := range p.mu.pairs {
-		list = append(list, c)
-	}
-	return list
+	return slices.Collect(maps.Keys(p.mu.pairs))
 }
 
 func (p *Proxy) accept() {
-	defer p.running.Done()
 	for {
 		near, err := p.listener.Accept()
 		if errors.Is(err, net.ErrClosed) {
@@ -138,11 +134,7 @@ func (p *Proxy) accept() {
 		if err != nil {
 			continue
 		}
-		p.running.Add(1)
-		go func() {
-			defer p.running.Done()
-			p.forward(near)
-		}()
+		p.running.Go(func() { p.forward(near) })
 	}
 }
 

@@ -121,18 +121,7 @@ func (r *rig) ended(t *testing.T) {
 
 func (r *rig) until(t *testing.T, f func(made, ended int) bool) {
 	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for end := time.After(10 * time.Second); ; {
-		if f(r.Connections()) {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-end:
-			t.Fatal("the connections are not as wanted")
-		}
-	}
+	require.Within(t, 10*time.Second, "the connection counts", func() bool { return f(r.Connections()) })
 }
 
 func TestFrozenHidesTheEnd(t *testing.T) {
@@ -169,7 +158,6 @@ func TestFramesAreGivenWhole(t *testing.T) {
 		return append(frame, frame...)
 	}
 	l := require.Listen(t)
-	defer l.Close()
 	r.Upstream(l.Addr().String())
 	r.Up(Rules{Frames: twice})
 	near, err := net.Dial("tcp", r.Addr())

@@ -35,6 +35,8 @@ type serialCall struct {
 	line, answer string
 }
 
+func (c serialCall) String() string { return fmt.Sprintf("{%d %.80q %.80q}", c.conn, c.line, c.answer) }
+
 // Without faults, every request succeeds, and caches, reruns and batching are invisible: the replies to
 // concurrent pipelines are those of some serial order in an in-memory model.
 func TestRepliesMatchASerialOrder(t *testing.T) {
@@ -52,7 +54,7 @@ func TestRepliesMatchASerialOrder(t *testing.T) {
 					next = s.appendOutcomes(next, model, calls)
 				}
 				if models = next; len(models) == 0 {
-					t.Fatalf("batch %d has no serial order: %.80q", batch, calls)
+					t.Fatalf("batch %d has no serial order: %v", batch, calls)
 				}
 			}
 			s.requireIdle()

@@ -82,6 +82,22 @@ func TestLimitAppliesAmidFlushes(t *testing.T) {
 	}
 }
 
+// Written pages make the router poll the size, long before the next heartbeat.
+func TestLimitAppliesBetweenHeartbeats(t *testing.T) {
+	t.Parallel()
+	x := newEmptyPagedWorld(func(c *step.Config) { c.CollectMillis, c.HeartbeatMillis = 6000, 1000 })
+	defer x.Close()
+	x.do("rpush first" + strings.Repeat(pagedElements, 2))
+	x.Pass(2100)
+	x.Limit = step.Limit{Bytes: 4000, Policy: wire.NoEviction}
+	for i := range 2 {
+		x.do(fmt.Sprint("rpush list", i, strings.Repeat(pagedElements, 30)))
+	}
+	if stored := x.Router.effects.Stored; !x.Limit.Refuses(&stored) {
+		t.Errorf("the store counts %+v", stored)
+	}
+}
+
 func TestEvictionAmidExpiredBacklog(t *testing.T) {
 	t.Parallel()
 	s := newHarness(t, func(c *step.Config) { c.LaneOperations = 12 }) // each server lists one key at a time

@@ -201,3 +201,17 @@ func TestSwapInvalidatesAndCancelsTimers(t *testing.T) {
 		t.Error("a swap leaves an expiry timer")
 	}
 }
+
+func TestChangedTTLsReorderTimers(t *testing.T) {
+	r := newRig(0)
+	r.Track(1, Tracker{})
+	ttls := []int64{math.MaxInt32, math.MaxInt32, math.MaxInt32}
+	for i, ttl := range []int64{20, 30, 40, 50, 60, 10, 5, 70, 80} {
+		key := []byte{byte(i % 3)}
+		r.TrackKey(1, key)
+		r.KeyChanged(&step.Change{TTL: ttl, Change: command.Change{Command: command.Get, Exists: true}}, key, 0)
+		if ttls[i%3] = ttl; r.NextExpiry() != slices.Min(ttls)+1 {
+			t.Errorf("with the TTLs %d, the next timer is at %d", ttls, r.NextExpiry())
+		}
+	}
+}

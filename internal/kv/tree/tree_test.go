@@ -148,8 +148,8 @@ func changeBoth(rng *rand.Rand, c *Collection, t int, model []Item, keyed, grows
 	return slices.Insert(model, rank, it)
 }
 
-// Runs are aborted, writes fail, checkpoints are late, routers restart, and the cache is small. The items
-// always equal those of the model. Without faults, no page is left over.
+// Runs are aborted, writes fail, checkpoints are late or fail, routers restart, and the cache is small. The
+// items always equal those of the model. Without faults, no page is left over.
 func TestCollectionMatchesModel(t *testing.T) {
 	for seed := range uint64(24) {
 		s := &store{T: t, rng: rand.New(rand.NewPCG(seed, 1)), pages: map[ID][]byte{}}
@@ -183,7 +183,10 @@ func TestCollectionMatchesModel(t *testing.T) {
 			if s.write(value, fails); !fails {
 				model = after
 			}
-			if r.ReleaseCheckpoints(); fails || s.rng.IntN(2) == 0 {
+			if r.ReleaseCheckpoints(); faults && s.pending != nil && round%8 == 0 {
+				s.cache.Drop(s.pending)
+				s.pending = nil
+			} else if fails || s.rng.IntN(2) == 0 {
 				s.finishPending()
 			}
 			if faults && s.rng.IntN(30) == 0 {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/sys/certs"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
@@ -34,5 +35,21 @@ func TestClientsGetErrorWithoutLeader(t *testing.T) {
 			t.Errorf("%s says %v", address, err)
 		}
 		require.NoError(t, client.Close())
+	}
+}
+
+// A client that is refused for lack of file descriptors does not keep the next one out.
+func TestRefusedClientFreesItsSlot(t *testing.T) {
+	t.Parallel()
+	s := prepare(t)
+	s.cfg[1].Router.Core.AwayMillis = 10
+	s.start(1)
+	routing := &s.routers[1].routing
+	routing.Add(int32(config.MaxClientsByFileLimit() / 2))
+	for _, want := range []string{"-ERR max number of clients", "-LOADING"} {
+		if _, _, reply := s.command(1, "PING"); !strings.HasPrefix(reply, want) {
+			t.Errorf("the reply is %q, want %s", reply, want)
+		}
+		routing.Add(-1)
 	}
 }

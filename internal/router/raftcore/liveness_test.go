@@ -346,3 +346,38 @@ func TestLeaderHandsOverToFollowerThatHearsIt(t *testing.T) {
 		w.wantNewLeader(lead, maxUnansweredTicks+2)
 	}
 }
+
+func TestInterruptedSnapshotIsSentAgain(t *testing.T) {
+	w, lead, wiped := startSnapshot(t)
+	w.write(lead, "a")
+	w.isolate(wiped, true)
+	w.data[wiped], w.slowData[wiped] = nil, false
+	w.isolate(wiped, false)
+	w.advance(10)
+	w.wantRows("a", 0, 1, 2)
+}
+
+// A snapshot includes the steps that wait for a busy disk, so they must not be applied on top of it.
+func TestSnapshotSupersedesQueuedSteps(t *testing.T) {
+	w, lead, slow := startSnapshot(t)
+	w.releaseData(slow)
+	w.advance(snapshotAckTicks + 10)
+	for range 2 {
+		w.n++
+		w.step(lead, Input{Kind: InPropose, Epoch: w.cores[lead], Step: SplitStep([]byte("a"), MaxChunkBytes), N: w.n})
+		w.deliver(slow)
+	}
+	w.hung[slow] = true
+	w.settle()
+	w.isolate(slow, true)
+	for range 50 {
+		w.write(lead, "b")
+	}
+	w.isolate(slow, false)
+	if w.advance(3); w.members[slow].disk.next.Install == nil {
+		t.Fatal("no snapshot waits for the disk")
+	}
+	w.hung[slow] = false
+	w.finishWrite(slow)
+	w.wantRows("a a"+strings.Repeat(" b", 50), 0, 1, 2)
+}

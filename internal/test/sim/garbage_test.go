@@ -343,3 +343,21 @@ func TestOverlappingSnapshotsKeepTheirPages(t *testing.T) {
 		}
 	}
 }
+
+// A client disconnects between two reads of a snapshot, or while one waits for pages.
+func TestDisconnectFreesSnapshots(t *testing.T) {
+	for _, rounds := range []int{0, 100} {
+		x := newListsWorld(1, func(c *step.Config) { c.Trees.StreamBytes = 200 })
+		defer x.Close()
+		in := commandInput("lrange list 0 -1")
+		in.MayStream = true
+		snapshot := x.request(in).Snapshot
+		x.do("del list")
+		x.Router.Step(step.Input{Kind: step.InRequest, Op: step.OpReadSnapshot, Conn: 1, Token: snapshot, Args: command.Args{M: 3}})
+		x.SettlePartly(rounds)
+		x.Router.Step(step.Input{Kind: step.InClientClosed, Conn: 1})
+		if err := x.awaitNoPages(); err != nil {
+			t.Errorf("after %d rounds of a read: %v", rounds, err)
+		}
+	}
+}

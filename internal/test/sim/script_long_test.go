@@ -235,6 +235,16 @@ func TestExpiryInScriptsThatWait(t *testing.T) {
 	s.wantAnswers("[0 0]", long)
 	s.wantAnswers("OK", locker)
 	s.want("1", "exists lock")
+
+	// A transaction that is sent after the expiry must not find the key in the script's batch.
+	s.want("OK", "set n 5 px 50")
+	long = s.start("eval n :" + compute + compute + "return redis.call('incr', 'n')")
+	s.Pass(80)
+	s.wantAnswers("", long)
+	late := s.start("incr n")
+	s.finishSlices()
+	s.wantAnswers("6", long)
+	s.wantAnswers("1", late)
 }
 
 // A script must not see one key as live, and miss another with the same expiry that tombstone GC has removed.

@@ -39,9 +39,7 @@ func TestTransfers(t *testing.T) {
 		return db
 	}
 	ctx := t.Context()
-	if err := open().MSet(ctx, "alice", money, "bob", money).Err(); err != nil {
-		t.Fatal(err)
-	}
+	check(t, open().MSet(ctx, "alice", money, "bob", money).Err())
 	var done sync.WaitGroup
 	var over atomic.Bool
 	var moved atomic.Int64

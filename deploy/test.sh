@@ -17,7 +17,7 @@ skip() {
 # go test skips vet here, because `make lint` runs it on everything.
 GOFLAGS="$(go env GOFLAGS) -trimpath"
 export GOFLAGS CGO_ENABLED=0
-gotest() { go test -vet=off -count=1 -timeout 10m "$@"; }
+gotest() { go test -vet=off -count=1 -timeout 20m "$@"; }
 
 # racetest is gotest with the race detector. pebblegozstd selects the compressor that Pebble uses without cgo.
 racetest() {

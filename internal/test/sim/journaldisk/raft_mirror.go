@@ -26,13 +26,18 @@ type RaftMirror struct {
 
 // Join starts a member on a copy of its files, or with nil on an empty volume. It checks that the journal
 // recovers the given raft state and rows.
-func (d *Durables) Join(files *vfs.MemFS, want *raftcore.Stored, rows Volume) *RaftMirror {
+func (d *Durables) Join(files *vfs.MemFS, want *raftcore.Stored, rows Volume) (m *RaftMirror) {
 	fs := vfs.NewCrashableMem()
 	if files != nil {
 		fs = crashfs.Synced(files)
 	}
 	j, err := journal.Open(dir, journal.Options{Geometry: d.Geometry, FS: newDisk(fs), MemTable: 1, Group: true})
 	must(err)
+	defer func() {
+		if m == nil { // a check has panicked
+			_ = j.Close()
+		}
+	}()
 	got, err := j.Join(want.ID.Number(), uint64(want.ID)>>2) // the inverse of raftcore.NewID
 	must(err)
 	got.Random = want.Random

@@ -116,3 +116,11 @@ func TestDeniedSelectInTransaction(t *testing.T) {
 	r.host.users.Set("app", []string{"+select"})
 	runExchanges(t, r, []exchange{{"SELECT 1", "+OK"}, {"MGET kept a", "*2 $1 1 $1 2"}})
 }
+
+func TestDisabledDefaultUserIsNotLoggedIn(t *testing.T) {
+	runExchanges(t, newRig(nil), []exchange{
+		{"ACL SETUSER default off", "+OK"},
+		{"RESET", "+RESET"},
+		{"GET k", "-NOAUTH Authentication required."},
+	})
+}

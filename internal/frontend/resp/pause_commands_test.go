@@ -54,3 +54,10 @@ func TestPauseErrors(t *testing.T) {
 		{"CLIENT UNPAUSE 1", arity("client|unpause")},
 	})
 }
+
+func TestPauseHoldsWritesQueuedBeforeIt(t *testing.T) {
+	r := newRig(nil)
+	runExchanges(t, r, []exchange{{"MULTI", "+OK"}, {"SET k v", "+QUEUED"}, {"GET k", "+QUEUED"}})
+	r.host.Pause(100, false)
+	runExchanges(t, r, []exchange{{"EXEC", ""}})
+}

@@ -73,3 +73,14 @@ func TestQueueBacklogKeepsOtherPagesCached(t *testing.T) {
 		}
 	}
 }
+
+func TestCacheCountsGrowthOfCollections(t *testing.T) {
+	r := Reader{Cache: NewCache(DefaultConfig(), func() ID { return 7 })}
+	c, item := r.Open(nil), Item{Value: make([]byte, r.Cache.PageBytes+1)}
+	c.Insert(0, 0, item)
+	c = r.Open(c.Encode(nil))
+	before := r.Cache.Memory()
+	if c.Insert(0, 0, item); r.Cache.Memory() < before+len(item.Value) {
+		t.Errorf("%d more bytes take the cache from %d to %d", len(item.Value), before, r.Cache.Memory())
+	}
+}

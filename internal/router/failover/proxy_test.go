@@ -90,3 +90,16 @@ func TestProxyToFrozenLeaderEnds(t *testing.T) {
 		}
 	}
 }
+
+// The leader must learn that a client's connection was reset, or it would pop elements for that client.
+func TestProxyOfResetClientEnds(t *testing.T) {
+	t.Parallel()
+	r := New(Config{})
+	r.LeaderChanged(1)
+	conn, client := connectPair(t)
+	to, leader := connectPair(t)
+	go r.proxy(conn, to, 1)
+	require.NoError(t, errors.Join(client.SetLinger(0), client.Close(), leader.SetDeadline(time.Now().Add(30*time.Second))))
+	_, err := io.ReadAll(leader)
+	require.NoError(t, err)
+}

@@ -28,7 +28,7 @@ func (s *harness) requestIn(db kv.DB, line string) step.Input {
 		p.Script.(*script.Call).DB = db
 	}
 	in := step.Input{Op: step.OpMultiKey, DB: db, Statements: []step.Statement{p}}
-	if p.Cmd != nil && p.Cmd.Name == "brpop" {
+	if p.Cmd != nil && (p.Cmd.Name == "brpop" || p.Cmd.Name == "brpoplpush") {
 		in.Op = step.OpBlocking
 	}
 	return in
@@ -141,15 +141,18 @@ func TestSwapMovesWaitersAndAbortsWatches(t *testing.T) {
 	s := newHarness(t, nil)
 	s.expect("1", s.requestIn(1, "rpush list one"))
 	first, second, other := s.submit(s.requestIn(0, "brpop list 0")), s.submit(s.requestIn(0, "brpop list 0")), s.submit(s.requestIn(2, "brpop list 0"))
+	s.submit(s.requestIn(0, "brpoplpush source target 0"))
 	s.expect("OK", s.requestIn(0, "watch absent"))
 	watcher := s.conn
 	s.expect("OK", swapRequest(0, 1))
 	s.expect("1", s.requestIn(1, "rpush list elsewhere"))
 	s.expect("1", s.requestIn(0, "rpush list two"))
+	s.expect("1", s.requestIn(0, "rpush source moved"))
 	s.Pass(100)
 	if got := []string{s.answers[first], s.answers[second], s.answers[other]}; !slices.Equal(got, []string{"[list one]", "[list two]", ""}) {
 		t.Errorf("the waiters get %q", got)
 	}
+	s.expect("[moved]", s.requestIn(0, "lrange target 0 -1"))
 	s.expect("[elsewhere]", s.requestIn(0, "eval : redis.call('select', 1) return redis.call('lrange', 'list', 0, -1)"))
 	s.conn = watcher
 	tag := s.send(true, "set absent 1")

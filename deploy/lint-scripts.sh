@@ -28,7 +28,10 @@ while IFS= read -r file; do
 		check pyflakes3 pyflakes3
 		[[ $file == */testdata/* ]] || check mypy mypy --strict --disable-error-code import --cache-dir=/dev/null
 		;;
-	js | mjs | cjs | node) check eslint eslint --no-eslintrc --config deploy/eslint.json ;;
+	js | mjs | cjs | node)
+		# Only Debian's own Node.js finds Debian's modules by itself, and the default format needs an optional one.
+		NODE_PATH=/usr/share/nodejs check eslint eslint --no-eslintrc --config deploy/eslint.json --format unix
+		;;
 	lua) check lua-check luacheck --quiet --std lua51 --read-globals KEYS ARGV redis cjson cmsgpack struct bit -- ;;
 	php) check php-cli php -l ;;
 	rb | ruby) check ruby ruby -c ;;

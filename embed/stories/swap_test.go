@@ -55,7 +55,7 @@ func TestSwapDatabases(t *testing.T) {
 func TestScanAfterSwap(t *testing.T) {
 	t.Parallel()
 	c, ctx := start(t), testContext(t)
-	db := redis.NewClient(&redis.Options{Addr: c.Addr(), PoolSize: 1})
+	db := redis.NewClient(&redis.Options{Addr: c.Addr(), PoolSize: 1, ReadTimeout: embedtest.Limit})
 	defer db.Close()
 	const keys = 6000 // several in each partition
 	var pairs []any

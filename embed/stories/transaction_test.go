@@ -29,8 +29,9 @@ func sum(accounts []any) (n int) {
 
 // TestTransfers moves money between two accounts with WATCH/MULTI/EXEC while a server and the router are
 // killed. Every read must see the same total.
+//
+// Not parallel: each of its thousands of round trips would wait for the busy goroutines of other tests.
 func TestTransfers(t *testing.T) {
-	t.Parallel()
 	const clients, money = 4, 1000
 	store := embedtest.New(t, embed.RouterConfig{})
 	open := func() *redis.Client {

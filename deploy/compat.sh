@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks the current code for compatibility with every release (`make compat`). See docs/testing.md.
+# Checks the current code for compatibility with every release (`make compat`). See CONTRIBUTING.md.
 # deploy/compat.sh 0.2.0 checks one release.
 set -euo pipefail
 cd "$(dirname "$0")/.."

@@ -4,7 +4,7 @@
 #     { openssl rand -hex 32; echo "requirepass $(cat password)"; } | docker secret create ds-key -
 #     docker stack deploy -c deploy/swarm.yml ds
 # The password is part of the secret, so deploying this file again neither adds nor removes one.
-# Clients connect to port 6379 of any node. To add nodes, see docs/scaling.md. docs/hosts.md lists the variables.
+# Clients connect to port 6379 of any node. To add nodes, see docs/scaling.md. docs/installation.md lists the variables.
 # `docker stack deploy` restarts all changed services at once. To apply a change in the safe order, run:
 #     deploy/swarm-update.sh ds deploy/swarm.yml
 version: "3.8"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs tiers of tests; the Makefile's test targets call it, and docs/testing.md describes the tiers.
+# Runs tiers of tests; the Makefile's test targets call it, and CONTRIBUTING.md describes the tiers.
 # It installs nothing. A missing tool skips its tests with a message, and fails them when CI=true.
 # Usage: deploy/test.sh unit|integration|sim|compat|e2e...
 set -euo pipefail

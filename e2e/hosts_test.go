@@ -55,7 +55,7 @@ exec docker "$@"`,
 	return clients, append(os.Environ(), "HOME="+home, "PATH="+tools+":"+os.Getenv("PATH"))
 }
 
-// TestSeveralHosts runs the commands of docs/hosts.md and docs/recovery.md. The store must survive the loss
+// TestSeveralHosts runs the commands of docs/installation.md and docs/recovery.md. The store must survive the loss
 // of a host, and the page's recovery procedure must handle the loss of two routers' disks.
 func TestSeveralHosts(t *testing.T) {
 	parallelDockerTest(t)

@@ -1,4 +1,4 @@
-# Runs the test tiers of docs/testing.md as parallel jobs, and the long checks every night.
+# Runs the test tiers of CONTRIBUTING.md as parallel jobs, and the long checks every night.
 name: CI
 
 on:

@@ -1,4 +1,4 @@
-# One router and one server per host; see docs/hosts.md. Set DS_NUMBER in .env to the number of the host.
+# One router and one server per host; see docs/installation.md. Set DS_NUMBER in .env to the number of the host.
 # Both use the host's network, so its firewall controls access to them.
 version: "3.8"
 

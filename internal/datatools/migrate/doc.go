@@ -63,6 +63,12 @@
 //     while it sends the snapshot. If client-output-buffer-limit for replicas is too low for that, dsctl
 //     gives up after three attempts, and scans.
 //   - SWAPDB and resharding each cause a new snapshot.
+//   - As a replica, dsctl acknowledges no write, so WAIT never counts it and FAILOVER never promotes it. It
+//     aborts a FAILOVER that has no other replica to wait for.
+//   - If the clocks of the two sides differ, keys keep their remaining time to live. If the source forbids
+//     TIME or PEXPIRETIME, they may expire later by the network's latency.
+//   - If the source is a replica, the copy waits while its link to the primary is down. The cutover
+//     connects to that primary with the same password.
 //   - If the store has restarted or failed over during the copy, the cutover also scans it, and reports the
 //     copied keys that it lacks. It cannot tell whether they were lost or deleted by clients.
 //

@@ -11,7 +11,7 @@ import (
 
 // The commands on single members of a sorted set. See sorted_set_format.go for its items.
 var (
-	_ = registerOnKey(Command{Name: "zadd", Differs: "A score of -0 is stored as 0."}, zadd(zaddOptions{}))
+	_ = registerOnKey(Command{Name: "zadd", Differs: "a score of -0 is stored as 0."}, zadd(zaddOptions{}))
 	_ = registerOnKey(Command{Name: "zincrby"}, zadd(zaddOptions{incr: true}))
 	_ = registerOnKey(Command{Name: "zcard"}, reading(kv.TypeSortedSet, countMembers))
 	_ = registerOnKey(Command{Name: "zscore"}, reading(kv.TypeSortedSet, zscore))

@@ -17,7 +17,7 @@ var (
 	_ = registerOnStream(Command{Name: "xrevrange", MinArgsForValue: 4}, xrange(true))
 )
 
-const approximateTrimming = "`~` removes whole blocks of up to 100 entries, whose bounds may differ from Redis'."
+const approximateTrimming = "`~` removes whole blocks of up to 100 entries, whose bounds may differ from Redis'. With `ACKED`, trimming does not stop at the end of a block."
 
 // registerOnStream is like registerOnKey, but the handler gets all arguments after the command's name,
 // because errors quote the key.

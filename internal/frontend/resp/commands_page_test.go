@@ -41,6 +41,9 @@ func TestCommandsPage(t *testing.T) {
 // such a command as missing, and gives the rest of the note as the reason.
 const alwaysFails = "always fails; "
 
+// toolCommands are the subcommands of DS that only dsctl has a use for. The page merely names them.
+var toolCommands = strings.Fields("ds|anysize ds|anyslot ds|archive ds|feed ds|snapshot ds|stamp ds|xload")
+
 // namesByNote maps a note to the formatted names of its commands. Those that behave as in Redis have none.
 type namesByNote map[string][]string
 
@@ -75,7 +78,10 @@ func commandsPage(reference []string) string {
 		c, group := named(name), named(name).Group
 		word, about := strings.ToUpper(strings.ReplaceAll(name, "|", " ")), c.differs
 		if strings.HasPrefix(name, "ds|") { // not in Redis' documentation
-			group, word, about = "the store's own", strings.TrimSpace(word+" "+c.Syntax()), c.Summary
+			group, about = "the store's own", "for `dsctl`; `DS HELP` describes them."
+			if !slices.Contains(toolCommands, name) {
+				word, about = strings.TrimSpace(word+" "+c.Syntax()), c.Summary
+			}
 		}
 		if reason, fails := strings.CutPrefix(about, alwaysFails); fails {
 			failing[reason] = append(failing[reason], "`"+word+"`")

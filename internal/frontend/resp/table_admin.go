@@ -3,6 +3,7 @@ package resp
 // adminCommands returns the table rows of the administrative and diagnostic commands that tools and client
 // libraries use.
 func adminCommands() []commandSpec {
+	const needsBackupDir = "there is no dump unless [`--backup-dir`](backup.md#bgsave) is set."
 	wait, renderWait := serverFamily.run((*serverHandler).wait), serverFamily.render((*serverHandler).renderWait)
 	return []commandSpec{
 		{name: "xgroup"},
@@ -18,7 +19,7 @@ func adminCommands() []commandSpec {
 		{name: "memory|purge", differs: "does nothing.", run: stateless(replyOK)},
 		{name: "memory|stats", differs: "returns only three of the fields.", run: infoFamily.run((*infoHandler).memoryStats)},
 		{name: "slowlog"},
-		{name: "slowlog|get", differs: "durations are measured until the reply. Of the commands whose replies are sent together, only the slowest is logged, with up to 32 words, 80 bytes of each and about 150 bytes in all.", run: slowLogFamily.run((*slowLogHandler).get)},
+		{name: "slowlog|get", differs: "durations are measured until the reply. Of the commands whose replies are sent together, only the slowest is logged, with about 150 bytes of its arguments.", run: slowLogFamily.run((*slowLogHandler).get)},
 		{name: "slowlog|help", run: stateless(subcommandHelp)},
 		{name: "slowlog|len", run: slowLogFamily.run((*slowLogHandler).length)},
 		{name: "slowlog|reset", run: slowLogFamily.run((*slowLogHandler).reset)},
@@ -26,7 +27,7 @@ func adminCommands() []commandSpec {
 		{name: "latency|doctor", differs: "only refers to other commands.", run: fixedText("See LATENCY LATEST and SLOWLOG for slow commands, and LATENCY HISTOGRAM for all commands.")},
 		{name: "latency|graph", differs: "returns a list of samples, not a graph.", run: latencyFamily.run((*latencyHandler).graph)},
 		{name: "latency|help", run: stateless(subcommandHelp)},
-		{name: "latency|histogram", differs: "durations are measured until the reply. Commands whose replies are sent together are recorded with their mean duration.", run: latencyFamily.run((*latencyHandler).histogram)},
+		{name: "latency|histogram", differs: "commands whose replies are sent together are recorded with their mean duration.", run: latencyFamily.run((*latencyHandler).histogram)},
 		{name: "latency|history", differs: "supports only the event `command`.", run: latencyFamily.run((*latencyHandler).history)},
 		{name: "latency|latest", differs: "supports only the event `command`.", run: latencyFamily.run((*latencyHandler).latest)},
 		{name: "latency|reset", run: latencyFamily.run((*latencyHandler).reset)},
@@ -50,13 +51,13 @@ func adminCommands() []commandSpec {
 		{name: "replicaof", differs: "accepts only `NO ONE`, which does nothing.", run: stateless(replicaOf)},
 		{name: "slaveof", differs: "accepts only `NO ONE`, which does nothing.", run: stateless(replicaOf)},
 		{name: "role", run: clusterFamily.run((*clusterHandler).role)},
-		{name: "lastsave", differs: "with `--backup-dir`, returns the time of the latest complete backup, or 0. Otherwise it returns the current time.", run: serverFamily.run((*serverHandler).lastSave)},
+		{name: "lastsave", differs: needsBackupDir, run: serverFamily.run((*serverHandler).lastSave)},
 		{name: "lolwut", differs: "returns only the version.", run: fixedText("Redis ver. " + ServerVersion + "\n")},
-		{name: "save", exclusive: true, differs: "with `--backup-dir`, writes a dump while other clients are served. Otherwise it replies OK if every acknowledged write is on disk, and fails with relaxed durability.", run: serverFamily.run((*serverHandler).save)},
-		{name: "bgsave", exclusive: true, differs: "succeeds without a dump unless [`--backup-dir`](backup.md#bgsave) is set.", run: serverFamily.run((*serverHandler).bgSave)},
-		{name: "bgrewriteaof", differs: "does nothing: the servers compact their logs by themselves.", run: fixedStatus("Background append only file rewriting started")},
+		{name: "save", exclusive: true, differs: needsBackupDir, run: serverFamily.run((*serverHandler).save)},
+		{name: "bgsave", exclusive: true, differs: needsBackupDir, run: serverFamily.run((*serverHandler).bgSave)},
+		{name: "bgrewriteaof", differs: "does nothing.", run: fixedStatus("Background append only file rewriting started")},
 		{name: "shutdown", differs: "always fails; stop the router and server processes instead.", run: serverFamily.run((*serverHandler).shutdown)},
-		{name: "wait", exclusive: true, inMulti: afterStep, differs: "ignores its arguments, and returns 1 if the connection's writes have reached a second disk, otherwise 0. Cluster mode and connections without writes have [other rules](guarantees.md#wait). It first waits for acknowledged writes that are on their way to the servers. It never waits for a server that is down.", run: wait, render: renderWait},
-		{name: "waitaof", exclusive: true, inMulti: afterStep, differs: "works like WAIT; the first number is 1 if writes are on disk before they are acknowledged.", run: wait, render: renderWait},
+		{name: "wait", exclusive: true, inMulti: afterStep, differs: "reports whether the writes have reached a second disk; see [WAIT](guarantees.md#wait).", run: wait, render: renderWait},
+		{name: "waitaof", exclusive: true, inMulti: afterStep, differs: "works like `WAIT`; the first number is 1 if writes are on disk before they are acknowledged.", run: wait, render: renderWait},
 	}
 }

@@ -16,7 +16,7 @@ func clientCommands() []commandSpec {
 		{name: "client|unblock", inMulti: afterStep, run: clientFamily.run((*clientHandler).unblock)},
 		{name: "client|reply", differs: "in a transaction, it applies to the commands after `EXEC`.", run: clientFamily.run((*clientHandler).setReplyMode)},
 		{name: "client|setinfo", run: clientFamily.run((*clientHandler).setInfo)},
-		{name: "client|capa", differs: "does nothing, because followers proxy their clients and never redirect them.", run: stateless(replyOK)},
+		{name: "client|capa", differs: "does nothing.", run: stateless(replyOK)},
 		{name: "client|no-touch", differs: "applies only to `LLEN`, `ZCARD`, `XLEN` and `XINFO GROUPS`, outside scripts and transactions.", run: clientFamily.run((*clientHandler).noTouch)},
 		{name: "client|tracking", run: trackingFamily.run((*trackingHandler).configure)},
 		{name: "client|trackinginfo", run: trackingFamily.run((*trackingHandler).info)},

@@ -23,9 +23,9 @@ func clusterCommands() []commandSpec {
 		{name: "cluster|shards", run: run((*clusterHandler).shards)},
 		{name: "cluster|slaves", run: run((*clusterHandler).replicas)},
 		{name: "cluster|slots", run: run((*clusterHandler).slots)},
-		{name: "readonly", differs: "does nothing: a follower forwards all commands to the leader.", run: inCluster(stateless(replyOK))},
+		{name: "readonly", differs: "does nothing.", run: inCluster(stateless(replyOK))},
 		{name: "readwrite", differs: "does nothing.", run: inCluster(stateless(replyOK))},
-		{name: "asking", differs: "does nothing, because slots never move.", run: inCluster(stateless(replyOK))},
+		{name: "asking", differs: "does nothing.", run: inCluster(stateless(replyOK))},
 	}
 	refuse := inCluster(fixedError("ERR the cluster has one shard, and the routers elect its master: see dsctl routers and dsctl resize"))
 	for word := range strings.FieldsSeq(clusterChanges) {

@@ -34,7 +34,7 @@ func (t Type) Visible() Type {
 // Volatile reports whether the key has an expiry of its own, which the volatile eviction policies require.
 func (h Head) Volatile() bool { return h.Expiry != 0 && h.Type != TypeEndingHash }
 
-// TypeBits is the width of an encoded Type.
+// TypeBits is the width of an encoded Type. All of its values are in use: see the package comment.
 const TypeBits = 3
 
 // String returns the type's name in the reply of TYPE.

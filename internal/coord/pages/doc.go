@@ -36,9 +36,18 @@
 // fast as the client reads. Backups use the same snapshots. Pages and replies, streamed or not, draw on the
 // budget for large values (internal/coord/rounds/reply_memory.go).
 //
+// A long command runs as a coroutine (long_run.go). Only the core resumes it, so the simulator still decides
+// the order. It sends its pages a few at a time, because clients' writes wait for the same fsyncs. RENAME and
+// MOVE rewrite a tree's anchor in such a run, so they keep their place in a pipeline. Rejected: queuing again
+// to lock the anchor, which would stall the pipeline.
+//
+// Garbage is deleted where it arises (garbage.go): replaced pages, and the tree of a deleted key, once that
+// write is synced. Servers tell the router of the two ends that it can't see. They list expired keys
+// (internal/coord/expire.go), and report the record that a plain SET replaces (internal/coord/rounds/replaced.go).
+//
 // A collector finds the rest, after a flush or a crash (collector.go), through the trees' anchors. Garbage
-// never counts against maxmemory, even before it is found (usage.go). doc.go lists the rules that keep a
-// page in use from being deleted. Rejected: periodic passes, whose work grows with the data.
+// never counts against maxmemory, even before it is found (usage.go). Rejected: periodic passes, whose work
+// grows with the data.
 //
 // The servers alone hold whole collections (on_server.go), because an adoption has nothing else. During an
 // outage, new pages get IDs in partitions that have a replica, and deletions wait until a server has the

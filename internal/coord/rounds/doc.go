@@ -15,6 +15,13 @@
 //
 // # Decisions
 //
+// No reply waits for the removal of a commit group's hints, because a restart that finds the hint for a key's
+// newest record merely replays it. The removal joins the journal's next sync (internal/coord/rows/deferred.go),
+// and the partition's next write waits for that.
+//
+// Eviction relies on the first replica learning of every access to a key. So a change of which replicas a read
+// queries must keep the reports of accesses.go complete.
+//
 // A script gets a key when it asks for it (txn_acquire.go), and so does SORT: the coroutine waits until the
 // key is locked and read. A lookahead saves most of those round trips. It continues as if new keys were
 // absent, only to learn their names and read them together, and is then discarded. A script's first four

@@ -16,7 +16,9 @@
 // Every third seed has three routers, with the same clients, faults, scenarios and engines; -trio runs only
 // those. Two thirds of them have the production configuration: collections and two replicas. In addition, any
 // set of routers is paused, their disks hang, slow down or fill up, and their links are slow or one-way.
-// After a quarter of these faults the campaign heals two routers and checks liveness in simulated time.
+// After a quarter of these faults the campaign heals two routers and checks liveness in simulated time: the
+// two serve, a leader with a hung or slow disk transfers leadership, an isolated router detects its isolation,
+// the leader respects a follower's full disk, and a wiped router is refilled under writes.
 //
 // Of the other seeds, one in four also has collections; -collections runs only those. Half of them have
 // long scripts, kills and listings (scripts.go).

@@ -228,7 +228,7 @@ func (g *consumerGroup) advance(id streamID, p *streamPositions) {
 	g.delivered = id
 }
 
-// skipTo moves the group forward to any ID.
+// skipTo moves the group forward to any ID. Unlike XCLAIM with LASTID in Redis, it keeps the lag correct.
 func (g *consumerGroup) skipTo(id streamID) {
 	p := g.s.positions()
 	switch g.delivered = id; {

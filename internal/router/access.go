@@ -44,6 +44,9 @@ func (p *frontend) logAccessProblems(port *respserver.Server) {
 	if names := port.ChangedSettings(); names != nil {
 		p.log.Info("values stored by CONFIG SET override the flags", zap.Strings("settings", names))
 	}
+	if port.UsersReplaced() {
+		p.log.Warn("the users file has changed, and replaces the stored users; default keeps its password unless the file sets one")
+	}
 	for _, text := range port.NotLoaded() {
 		p.log.Error("a stored user or setting was not loaded", zap.String("why", text))
 	}

@@ -25,8 +25,9 @@ func (us *Users) Rejected() (list []Rejected) {
 	return list
 }
 
-// Load replaces all users with those of an ACL file; default stays if the file does not define it. The
-// error names every invalid line, but no password, and means that nothing has changed.
+// Load replaces all users with those of an ACL file. The default user stays if the file does not define it, and
+// never loses its password. The error names every invalid line, but no password, and means that nothing has
+// changed.
 func (us *Users) Load(path, text string) error {
 	next, errs := us.parse(path, text)
 	if len(errs) > 0 {
@@ -60,11 +61,34 @@ func (us *Users) Restore(lines string) {
 func joinErrors(errs []string) error { return errors.New(strings.Join(errs, "; ")) }
 
 func (us *Users) replace(next *Users) {
-	if next.byName[Default] == nil {
+	switch u := next.byName[Default]; {
+	case u == nil:
 		next.byName[Default] = us.byName[Default]
+		if r, rejected := us.rejected[Default]; rejected {
+			next.rejected[Default] = r
+		}
+	case u.On && u.NoPass:
+		next.byName[Default], _, _ = u.withRules(us.defaultLoginRules(), us.AllChannels)
 	}
 	us.byName, us.rejected = next.byName, next.rejected
 	us.Changes++
+}
+
+// defaultLoginRules returns the rules that keep the default user closed if a file would open it. ACL SAVE may
+// have written that line before a client set the password.
+func (us *Users) defaultLoginRules() (rules []string) {
+	_, rejected := us.rejected[Default]
+	switch hashes := us.byName[Default].Passwords; {
+	case len(hashes) > 0:
+		for _, hash := range hashes {
+			rules = append(rules, "#"+hash)
+		}
+	case us.password != "":
+		rules = []string{">" + us.password}
+	case !us.NoAuthRequired() && !rejected:
+		rules = []string{"off"}
+	}
+	return rules
 }
 
 // parse returns the users of a file, and a description of each invalid line.
@@ -88,8 +112,6 @@ func (us *Users) parse(path, text string) (next *Users, errs []string) {
 			if name == Default {
 				next.byName[name] = next.newUser(name)
 			}
-		case name == Default && us.password != "":
-			next.byName[name] = us.initialDefault()
 		default:
 			next.byName[name] = u
 		}

@@ -62,6 +62,18 @@ func (us *Users) SetDefaultPassword(password string) {
 	us.Changes++
 }
 
+// RemoveDefaultPassword removes the default user's password that has the given hash. The user needs no password
+// afterwards unless it has another.
+func (us *Users) RemoveDefaultPassword(hash string) {
+	u := us.byName[Default]
+	if !slices.ContainsFunc(u.Passwords, func(other string) bool { return other != hash }) {
+		us.SetDefaultPassword("")
+	} else if changed, _, _ := u.withRules([]string{"!" + hash}, us.AllChannels); changed != nil {
+		us.byName[Default] = changed
+	}
+	us.Changes++
+}
+
 // Restricted reports whether there are users besides default, or default is restricted.
 func (us *Users) Restricted() bool { return len(us.byName) > 1 || !us.byName[Default].unrestricted }
 

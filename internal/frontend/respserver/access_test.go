@@ -2,9 +2,11 @@ package respserver
 
 import (
 	"io"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -113,5 +115,46 @@ func TestEarlierUsersFileRevivesNoUser(t *testing.T) {
 				t.Errorf("after restart %d, with %q, the added user exists: %v", i+1, file, exists)
 			}
 		})
+	}
+}
+
+// Neither an edit of the users file nor the removal of --requirepass discards the login that a client has set.
+func TestDefaultKeepsItsStoredLogin(t *testing.T) {
+	const other, open = "user other\n", "user default on nopass ~* &* +@all\n"
+	for _, c := range []struct{ flag, rules, nextFlag, nextFile, accepted string }{
+		{"", ">set", "", other, "set"},
+		{"", ">set", "", other + open, "set"},
+		{"", "off", "", other, ""},
+		{"", "off", "", other + open, ""},
+		{"flag", "resetpass >set", "flag", other + open, "set"},
+		{"flag", ">set", "", other, "set"},
+		{"flag", ">set", "", "", "set"},
+		// The operator's new value takes precedence.
+		{"", ">set", "", "user default on >file\n", "file"},
+		{"", "off >set", "flag", other, "flag"},
+		{"flag", "on", "", "", "flag set file"},
+	} {
+		path, rows := require.WriteTempFile(t, ""), map[string]Change{}
+		start := func(flag string) *users {
+			return &newAccessServer(t, func(cfg *Config) {
+				cfg.Settings.Password, cfg.Settings.UsersFile, cfg.Changed = flag, path, slices.Collect(maps.Values(rows))
+				cfg.Store = &fakeStore{save: func(change Change) { rows[change.Name] = change }}
+			}).users
+		}
+		expect := func(when string, u *users) {
+			accepted := slices.DeleteFunc([]string{"flag", "set", "file"}, func(p string) bool { return u.mu.Authenticate(acl.Default, p) == nil })
+			if strings.Join(accepted, " ") != c.accepted {
+				t.Errorf("%q: after %s, default accepts %q", c, when, accepted)
+			}
+		}
+		first := start(c.flag)
+		first.withUsers(func(us *acl.Users) { require.Equal(t, us.Set(acl.Default, strings.Fields(c.rules)), "") })
+		require.NoError(t, os.WriteFile(path, []byte(c.nextFile), 0o600))
+		expect("a restart", start(c.nextFlag))
+		expect("a second restart", start(c.nextFlag))
+		if c.flag == c.nextFlag {
+			require.NoError(t, first.load(first.read, (*acl.Users).Load))
+			expect("ACL LOAD", first)
+		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -18,6 +17,8 @@ import (
 type users struct {
 	path string                          // of the ACL file; empty = none
 	read func() (text string, err error) // returns the users of that file, or those of redis.conf
+	// replaced is set at the start if the file has changed since the users were stored.
+	replaced bool
 	// fileMu serializes ACL LOAD and ACL SAVE, so that mu.file describes the file. It is taken before mu.
 	fileMu sync.Mutex
 	// checks becomes resp.CheckUsers once any user is restricted. It is never cleared, since a client may
@@ -49,38 +50,53 @@ func (u *users) withUsers(f func(*acl.Users)) {
 // usersRow is the Change.Name under which users are stored. No setting has this name.
 const usersRow = "users"
 
-// startUsers loads the ACL file, then applies the changes that clients made before this start, unless the
-// file has changed. A changed startup password overrides only that of the default user.
+// startUsers loads the ACL file, then applies the changes that clients made before this start.
 func (s *Server) startUsers() error {
 	u, cfg := &s.users, &s.cfg
 	u.mu.password = checksum(cfg.Settings.Password)
-	err := u.load(u.read, (*acl.Users).LoadAtStart)
+	var text string
+	loadAtStart := func(us *acl.Users, path, contents string) error { text = contents; return us.LoadAtStart(path, text) }
+	err := u.load(u.read, loadAtStart)
 	if err != nil && cfg.LastUsers != nil {
-		err = u.load(func() (string, error) { return *cfg.LastUsers, nil }, (*acl.Users).LoadAtStart)
+		err = u.load(func() (string, error) { return *cfg.LastUsers, nil }, loadAtStart)
 	}
 	if err != nil {
 		return err
 	}
 	u.mu.persist = s.store.saveChange
-	i := slices.IndexFunc(cfg.Changed, func(c Change) bool { return c.Name == usersRow })
-	if i < 0 {
-		return nil
+	if i := slices.IndexFunc(cfg.Changed, func(c Change) bool { return c.Name == usersRow }); i >= 0 {
+		u.withUsers(func(*acl.Users) { err = u.restoreLocked(cfg.Changed[i], cfg.Settings.Password, text) })
 	}
-	u.withUsers(func(us *acl.Users) {
-		password, sameFile := strings.CutPrefix(cfg.Changed[i].From, u.mu.file)
-		if !sameFile {
-			us.Changes++ // overwrite the stored users, so that restoring the old file does not revive them
-			// The password of CONFIG SET stays, unless the file has one of its own.
-			if set := s.Settings().Password; set != cfg.Settings.Password && us.Authenticate(acl.Default, cfg.Settings.Password) != nil {
-				us.SetDefaultPassword(set)
-			}
-		} else if us.Restore(cfg.Changed[i].To); password != u.mu.password {
-			us.SetDefaultPassword(cfg.Settings.Password)
-		}
-	})
-	return nil
+	return err
 }
 
+// restoreLocked applies the stored users, and then any change of the startup password or of the file's text. A
+// changed file has the effect of ACL LOAD, so it does not remove the password of the default user. It also
+// overwrites the stored users, so that restoring the old file does not revive them.
+func (u *users) restoreLocked(stored Change, password, text string) error {
+	us, at := u.mu.Users, min(len(u.mu.file), len(stored.From))
+	oldFile, oldPassword := stored.From[:at], stored.From[at:]
+	us.Restore(stored.To)
+	u.replaced = oldFile != u.mu.file
+	switch {
+	case oldPassword == u.mu.password:
+	case password == "":
+		us.RemoveDefaultPassword(oldPassword)
+	case u.replaced: // both are new, so nothing remains of the stored default user
+		us.Restore(acl.New(password).Snapshot())
+	default:
+		us.SetDefaultPassword(password)
+	}
+	if !u.replaced {
+		return nil
+	}
+	return us.LoadAtStart(u.path, text)
+}
+
+// UsersReplaced reports whether a changed users file replaced the stored users at the start.
+func (s *Server) UsersReplaced() bool { return s.users.replaced }
+
+// checksum returns the SHA-256 of text. For a password, that is also its hash in ACL rules.
 func checksum(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(text))) }
 
 // load reads the text of source with acl.Users.Load or LoadAtStart.

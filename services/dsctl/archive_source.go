@@ -16,7 +16,7 @@ const archiverWait = 20 * time.Second
 // pointFlags choose a restore point of an archive.
 type pointFlags struct {
 	At          string `xor:"point" placeholder:"TIME" help:"For an archive: use the last restore point up to this time, such as 2027-01-31T14:02:07Z or --at=-10m. The default is the newest point."`
-	BeforeFlush bool   `xor:"point" help:"For an archive: use the point before the latest FLUSHALL or FLUSHDB, passing over those that deleted less than half as much as another one within a day. Only the keys of --db and --match count."`
+	BeforeFlush bool   `xor:"point" help:"For an archive: use the point before the latest FLUSHALL or FLUSHDB, passing over those that deleted less than half as much as another one within a day. Only the keys of --db and --match count. Without --db, restore selects the databases that were flushed."`
 	ShiftExpiry bool   `help:"For an archive: give keys and hash fields the TTL that they had at the restore point, instead of their expiry time."`
 }
 
@@ -41,6 +41,7 @@ func (f *sourceFlags) loadPoint(s *session, store objectstore.Store, bar *phased
 	if err != nil {
 		return nil, err
 	}
+	a.Filter = f.filter() // findPoint may have selected databases
 	bar.note(fmt.Sprintf("using the restore point %s (%s ago)", mark, formatAge(mark)))
 	p, err := a.Load(s.ctx, mark)
 	if err != nil {
@@ -63,7 +64,7 @@ func (f *sourceFlags) loadPoint(s *session, store objectstore.Store, bar *phased
 
 func (p *phasedProgress) showSegments(done, all int64) { p.showPhase("segments", done, all) }
 
-func (f *pointFlags) findPoint(s *session, a *archive.Archive, at time.Time, note func(string)) (archive.Mark, error) {
+func (f *sourceFlags) findPoint(s *session, a *archive.Archive, at time.Time, note func(string)) (archive.Mark, error) {
 	if f.At != "" {
 		return a.FindAt(s.ctx, at)
 	} else if !f.BeforeFlush {
@@ -81,6 +82,10 @@ func (f *pointFlags) findPoint(s *session, a *archive.Archive, at time.Time, not
 		return archive.Mark{}, err
 	}
 	note("undoing the " + describeFlush(c.Flush))
+	if emptied := c.ListEmptied(); f.hasStore && f.DB == nil && emptied != nil {
+		f.DB = emptied
+		note(fmt.Sprintf("the other databases stay as they are; --at %s selects them too", c.Before))
+	}
 	if newest, _ := a.Latest(); time.Since(newest.Time()) > time.Minute {
 		note(fmt.Sprintf("the archive ends at %s. If you mean a flush after that, leave out --before-flush", newest))
 	}

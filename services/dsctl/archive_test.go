@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -84,7 +85,10 @@ func TestArchiveUndoesAFlush(t *testing.T) {
 	db := redis.NewClient(&redis.Options{Addr: s.addr, ReadTimeout: time.Minute})
 	defer db.Close()
 	require.Equal(t, db.Get(ctx, "large").Val() == large && db.PExpireTime(ctx, "large").Val() > expiry, true)
-	s.expect(exitOK, "1 function", "restore", s.dir, "--before-flush", "--replace")
+	_, notes, _ := dsctl(s.addr, "restore", s.dir, "--before-flush", "--dry-run")
+	wholePoint := regexp.MustCompile(`--at (\S+) selects them too`).FindStringSubmatch(notes)
+	require.Equal(t, len(wholePoint), 2)
+	s.expect(exitOK, "1 function", "restore", s.dir, "--at", wholePoint[1], "--replace")
 	data.Check(t, db)
 
 	var log strings.Builder
@@ -100,6 +104,25 @@ func TestArchiveUndoesAFlush(t *testing.T) {
 	s.expect(exitFailed, "the oldest is", "export", s.dir, "--at=-1d")
 	require.NoError(t, os.Remove(filepath.Join(s.dir, "segments/0000/000/003.seg")))
 	s.expect(exitNo, "003.seg) is missing", "archive", "verify", s.dir)
+}
+
+//test:large
+func TestUndoingFlushdbSparesOtherDatabases(t *testing.T) {
+	t.Parallel()
+	s := startArchivedStore(t)
+	expectValues := func(want string) {
+		t.Helper()
+		got := difftest.Transcript(t, s.addr, "GET a", "SELECT 1", "GET balance")
+		require.Equal(t, strings.Contains(got[0], "flushed") && strings.Contains(got[2], want), true)
+	}
+	difftest.Transcript(t, s.addr, "SELECT 1", "SET balance before", "SELECT 0", "MSET a flushed b 1 c 1", "FLUSHDB", "SELECT 1", "SET balance after")
+	s.expect(exitOK, "3 keys restored", "restore", s.dir, "--before-flush", "--replace")
+	expectValues("after")
+
+	// A FLUSHALL that prepares for the restore makes it complete.
+	difftest.Transcript(t, s.addr, "FLUSHDB", "FLUSHALL")
+	s.expect(exitOK, "4 keys restored", "restore", s.dir, "--before-flush")
+	expectValues("after")
 }
 
 //test:large

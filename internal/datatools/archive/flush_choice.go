@@ -25,6 +25,18 @@ type FlushChoice struct {
 	Earlier *Flush  // the previous one, if any
 }
 
+// ListEmptied returns the databases that undoing the flush must restore; none means all. A later FLUSHALL has
+// emptied the others too, perhaps to prepare for the restore.
+func (c FlushChoice) ListEmptied() (databases []int) {
+	if slices.ContainsFunc(c.Later, func(f Flush) bool { return f.Databases == nil }) {
+		return nil
+	}
+	for _, db := range c.Databases {
+		databases = append(databases, int(db))
+	}
+	return databases
+}
+
 // FindFlush returns the flush that a user most likely wants to undo. An accident is often followed by
 // further flushes, not least to empty the store for the restore. So among the flushes of the day up to the
 // latest, it chooses the last one that deleted at least half as much as the largest. Only the keys that pass

@@ -68,6 +68,7 @@ func (f *sourceFlags) options(bar *phasedProgress) transfer.Options {
 	return transfer.Options{
 		StringsOnly: f.StringsOnly, SkipUnsupported: f.SkipUnsupported, Filter: f.filter(), Note: bar.note,
 		Verifying: func(read int64) { bar.showPhase("keys verified", read, 0) },
+		Loading:   func(done, all int64) { bar.showPhase("members", done, all) },
 		Progress:  func(done, all int64) { bar.showPhase("keys", done, all) },
 	}
 }

@@ -33,6 +33,9 @@ func (c *collectionLoader) close() {
 // A hash with more is staged, which takes several round trips.
 const maxHeldCommands = 2000
 
+// minProgressMembers is the size from which a collection takes long enough to show a progress of its own.
+const minProgressMembers = 20_000
+
 // put replaces the record's key, and reports whether the collection has any member.
 func (c *collectionLoader) put(r *dump.Record) (exists bool, err error) {
 	members, err := c.buffer.Sort(r)
@@ -58,6 +61,7 @@ func (c *collectionLoader) put(r *dump.Record) (exists bool, err error) {
 		}
 		return load.Add(words, n)
 	}
+	var added int64
 	evicted := false // the remaining members are then skipped
 	err = dump.SplitIntoCommands(r.Type, string(r.Key), members, c.batch, func(words []string, n int) error {
 		if evicted {
@@ -66,6 +70,9 @@ func (c *collectionLoader) put(r *dump.Record) (exists bool, err error) {
 		err := add(words, n)
 		if evicted = c.isEviction(err); evicted {
 			return nil
+		}
+		if added += int64(n); added >= minProgressMembers && c.Loading != nil {
+			c.Loading(added, r.Len)
 		}
 		return err
 	})

@@ -221,6 +221,18 @@ func TestCollectionsWithoutMembers(t *testing.T) {
 	assertSameKeys(t, "restored", map[string]string{"0 h": "hash map[d:2 f:v] -1ns"}, readAllKeys(t, connect(t, c)))
 }
 
+func TestRestoreShowsProgressWithinACollection(t *testing.T) {
+	t.Parallel()
+	var counts []int64
+	o := quiet()
+	o.Loading = func(done, _ int64) { counts = append(counts, done) }
+	file := require.WriteTempFile(t, `{"key":"queue","type":"list","value":[`+numbered(`"%d",`, 30_000)+`"last"]}`)
+	require.Success(t)(transfer.Restore(t.Context(), addressOf(startStore(t, embed.RouterConfig{})), file, false, o))
+	if len(counts) < 2 || counts[len(counts)-1] != 30_001 {
+		t.Errorf("the progress was %v", counts)
+	}
+}
+
 // A restore whose connection breaks in the middle of a list leaves the old key alone. The next one removes
 // the temporary key, and doubles no element.
 func TestInterruptedRestoreOfAList(t *testing.T) {

@@ -25,6 +25,7 @@ type Options struct {
 
 	Progress  func(done, all int64) // called after each page with the keys done and the total
 	Verifying func(read int64)      // unless nil, called with the progress of the first pass over a source
+	Loading   func(done, all int64) // unless nil, called with the members of a large collection that is restored
 	Note      func(text string)     // called with messages for the user
 }
 

@@ -2,6 +2,8 @@ package router
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -9,6 +11,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/distributedstorage/ds/internal/ops/health"
 	"github.com/distributedstorage/ds/internal/test/require"
@@ -38,6 +42,24 @@ func TestArchiveAlarmSurvivesARestart(t *testing.T) {
 	require.Equal(t, strings.Contains(runCommand(t, r, "", "DS ARCHIVE STATUS"), `"late":true`), true)
 	require.Equal(t, runCommand(t, r, "", "DS ARCHIVE FORGET"), "OK")
 	restart()
+	require.Equal(t, runCommand(t, r, "", "DS ARCHIVE STATUS"), "redis: nil")
+}
+
+// An archiver fails if it is stopped while the bucket is unreachable, because its spool is not uploaded.
+func TestStoppedArchiverIsNotRestarted(t *testing.T) {
+	dir := t.TempDir()
+	script := fmt.Sprintf("#!/bin/sh\nuntil [ -e %q/stopped ]; do sleep 0.05; done; exit 2\n", dir)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "dsctl"), []byte(script), 0o700))
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	cfg := testConfig(vfs.NewMem())
+	core, logs := observer.New(zap.WarnLevel)
+	cfg.Archive, cfg.Log = "s3://b", zap.New(core)
+	r := startReal(t, cfg)
+	require.Eventually(t, "the watch", func() bool { return runCommand(t, r, "", "DS ARCHIVE STATUS") != "redis: nil" })
+	require.Equal(t, runCommand(t, r, "", "DS ARCHIVE FORGET"), "OK")
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "stopped"), nil, 0o600))
+	require.Eventually(t, "the exit", func() bool { return logs.FilterMessageSnippet("the archive").Len() > 0 })
+	require.Equal(t, logs.FilterMessageSnippet("the archive was stopped").Len(), 1)
 	require.Equal(t, runCommand(t, r, "", "DS ARCHIVE STATUS"), "redis: nil")
 }
 

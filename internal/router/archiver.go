@@ -53,7 +53,7 @@ func (a *archiver) stop() {
 	}
 }
 
-// supervise restarts the process after each failure. It succeeds only after "dsctl archive stop".
+// supervise restarts the process after each failure, until "dsctl archive stop".
 func (a *archiver) supervise(ctx context.Context, port *respserver.Server) {
 	port.ExpectArchive(a.cfg.Archive, "")
 	for pause := minArchiverPause; ; pause = min(2*pause, maxArchiverPause) {
@@ -62,8 +62,8 @@ func (a *archiver) supervise(ctx context.Context, port *respserver.Server) {
 		if ctx.Err() != nil {
 			return
 		}
-		if err == nil && port.CheckArchive() == nil {
-			a.log.Warn("the archive was stopped: remove --archive, or it resumes with the next start or failover")
+		if port.CheckArchive() == nil {
+			a.log.Warn("the archive was stopped: remove --archive, or it resumes with the next start or failover", zap.Error(err))
 			return
 		} else if err != nil {
 			a.log.Error("the archiver has failed, and will be restarted", zap.Error(err))

@@ -79,6 +79,32 @@ func TestArchiveWithoutAFirstPointIsLate(t *testing.T) {
 	require.Equal(t, r.Status(r.now), nil)
 }
 
+func TestFirstBasePostponesTheAlarm(t *testing.T) {
+	for name, c := range map[string]struct {
+		reports  int // seconds
+		failure  string
+		lateFrom int
+	}{
+		"endless": {4000, "", 3600},
+		"dead":    {300, "", 360},
+		"failing": {4000, "access denied", 60},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := archiveRun{now: archiveEpoch}
+			r.Expect("s3://b", "", r.now)
+			for second := 1; second <= 4000; second++ {
+				if second <= c.reports {
+					r.Report(Archive{Location: "s3://b", Base: true, Error: c.failure}, r.now+1000)
+				}
+				require.Equal(t, r.pass(1, nil) == 1, second >= c.lateFrom)
+				if second == 200 {
+					r.restart(0)
+				}
+			}
+		})
+	}
+}
+
 func TestArchiverHasTimeAfterARestart(t *testing.T) {
 	r := archiveRun{now: archiveEpoch}
 	for seconds := range 20 {

@@ -8,6 +8,8 @@ import (
 const (
 	// archiveLateMillis is the age of the newest restore point that raises the alarm.
 	archiveLateMillis = 60_000
+	// firstBaseMillis is how long the first base may postpone the alarm, as long as the archiver reports no error.
+	firstBaseMillis = 3600_000
 	// archiveSaveMillis is the interval at which reports are stored. A new leader's is that much out of date.
 	archiveSaveMillis = 15_000
 	// archiveGraceMillis is the time that an archiver has to catch up after a start or a failover.
@@ -20,6 +22,7 @@ const (
 type ArchiveStatus struct {
 	Archive
 	Reported int64 `json:"reported"` // when the report arrived
+	Began    int64 `json:"began"`    // when the first report for this location arrived
 	// Due is the time from which the archive is late, unless a newer restore point is reported.
 	Due  int64 `json:"due"`
 	Late bool  `json:"late"`
@@ -46,9 +49,14 @@ func RestoreArchiveWatch(row string, now int64) (w ArchiveWatch) {
 // Report records a report. The first one starts the watch, even if it has no restore point.
 func (w *ArchiveWatch) Report(a Archive, now int64) {
 	s := &w.status
+	if a.Location != s.Location {
+		s.Began = now
+	}
 	switch {
 	case s.Location == "":
 		s.Due = now + archiveLateMillis
+	case a.Newest == 0 && a.Base && a.Error == "":
+		s.Due = max(s.Due, min(now+archiveLateMillis, s.Began+firstBaseMillis))
 	case a.Newest == 0 && !a.Base && a.Location == s.Location: // a restarted archiver has not read the archive yet
 		a.Oldest, a.Newest, a.Gaps, a.Flushes, a.Truncated = s.Oldest, s.Newest, s.Gaps, s.Flushes, s.Truncated
 	case a.Newest != s.Newest:

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	"github.com/distributedstorage/ds/internal/datatools/objectstore"
@@ -19,40 +20,46 @@ import (
 type bucket struct {
 	client       *minio.Core
 	name, prefix string
+	credentials  *credentials.Credentials
 	encryption   encrypt.ServerSide
 	timeout      time.Duration
-	partBytes    int64       // a larger object is uploaded in parts
-	reached      atomic.Bool // a request has succeeded
+	firstTimeout time.Duration // limits the retries until reached, so that a wrong endpoint shows soon
+	partBytes    int64         // a larger object is uploaded in parts
+	reached      atomic.Bool   // an S3 server has responded
 }
 
 func (b *bucket) String() string { return strings.TrimSuffix(b.url(""), "/") }
 
 func (b *bucket) url(name string) string { return Scheme + b.name + "/" + b.prefix + name }
 
-// firstTimeout limits the retries until a request has succeeded, so that a wrong endpoint shows soon.
-const firstTimeout = 2 * time.Second
-
 // send repeats a request for an object while it fails transiently, at least once and until the timeout.
 func (b *bucket) send(ctx context.Context, name string, request func() error) error {
-	timeout := b.timeout
-	if !b.reached.Load() {
-		timeout = min(timeout, firstTimeout)
-	}
+	corrected := false
 	for attempt, began := 0, time.Now(); ; attempt++ {
 		err := request()
-		if err == nil {
+		if err == nil || isFromS3(minio.ToErrorResponse(err)) {
 			b.reached.Store(true)
+		}
+		if err == nil {
 			return nil
 		}
-		err = cmp.Or(ctx.Err(), classify(err))
-		again := objectstore.IsTransient(err) && !errors.Is(err, errConflict) && (attempt == 0 || time.Since(began) < timeout)
-		if attempt == 0 && errors.Is(err, errRegion) {
-			continue // the client may have learned the region from the response
-		} else if !again {
+		switch err = cmp.Or(ctx.Err(), classify(err)); {
+		case !corrected && (errors.Is(err, errRegion) || errors.Is(err, objectstore.ErrCredentials)):
+			// The client may have learned the region from the response, or the keys may have been rotated.
+			b.credentials.Expire()
+			corrected = true
+		case !objectstore.IsTransient(err), errors.Is(err, errConflict), attempt > 0 && time.Since(began) >= b.retryTimeout():
 			return fmt.Errorf("%s: %w", b.url(name), err)
 		}
 		backOff(ctx, attempt)
 	}
+}
+
+func (b *bucket) retryTimeout() time.Duration {
+	if b.reached.Load() {
+		return b.timeout
+	}
+	return min(b.timeout, b.firstTimeout)
 }
 
 func backOff(ctx context.Context, attempt int) {

@@ -35,7 +35,7 @@ type Config struct {
 
 // Open returns the store at s3://BUCKET/PREFIX. It sends no request.
 func Open(location string, c Config) (_ objectstore.Store, err error) {
-	b := &bucket{timeout: cmp.Or(c.Timeout, 30*time.Second), partBytes: 64 << 20}
+	b := &bucket{timeout: cmp.Or(c.Timeout, 30*time.Second), firstTimeout: 2 * time.Second, partBytes: 64 << 20}
 	if b.name, b.prefix, err = parseLocation(location); err != nil {
 		return nil, err
 	}
@@ -53,9 +53,10 @@ func Open(location string, c Config) (_ objectstore.Store, err error) {
 	if o.Transport, err = newTransport(c.CAFile, b.timeout); err != nil {
 		return nil, err
 	}
-	if o.Creds, err = c.credentials(); err != nil {
+	if b.credentials, err = c.credentials(); err != nil {
 		return nil, err
 	}
+	o.Creds = b.credentials
 	if b.client, err = minio.NewCore(endpoint.Host, o); err != nil {
 		return nil, fmt.Errorf("--s3-endpoint: %w", err)
 	}

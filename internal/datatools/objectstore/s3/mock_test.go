@@ -44,6 +44,8 @@ func TestRefusalsNameTheirCause(t *testing.T) {
 		{409, "ConditionalRequestConflict", "another request", true}, {403, "RequestTimeTooSkewed", "clocks", false},
 		{400, "ExpiredToken", "expired", false}, {403, "AccessDenied", "access is denied", false},
 		{501, "NotImplemented", "conditional writes", false}, {400, "KMS.NotFoundException", "KMS.NotFound", false},
+		{307, "TemporaryRedirect", "--s3-region", false}, {302, "", "--s3-endpoint", false},
+		{403, "InvalidObjectState", "cold storage", false},
 	} {
 		s := open(t, mock(t, func(w http.ResponseWriter, r *http.Request) { s3test.Refuse(c.status, c.code)(w, r, nil) }))
 		s3.SetRetryTimeout(s, 0)
@@ -109,6 +111,7 @@ func recordHeaders(t *testing.T) (s3.Config, <-chan http.Header) {
 	headers := make(chan http.Header, 100)
 	return mock(t, func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
+		w.Header().Set("ETag", "e")
 		w.Header().Set(encryptionHeader, r.Header.Get(encryptionHeader))
 		headers <- r.Header
 	}), headers
@@ -152,14 +155,20 @@ func serveRole(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func TestInstanceCredentials(t *testing.T) {
-	for _, variable := range os.Environ() { // only the mock may be asked
+// mockRoleService returns the URL of serveRole, and clears the variables that could select another service.
+func mockRoleService(t *testing.T) string {
+	for _, variable := range os.Environ() {
 		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
 			t.Setenv(name, "")
 		}
 	}
 	service := mock(t, serveRole).Endpoint
 	t.Setenv("AWS_ENDPOINT_URL_STS", service)
+	return service
+}
+
+func TestInstanceCredentials(t *testing.T) {
+	service := mockRoleService(t)
 	c, headers := recordHeaders(t)
 	c.Keys, c.InstanceCredentials = s3.Keys{}, true
 	for _, step := range []struct{ variable, value, endpoint, want string }{

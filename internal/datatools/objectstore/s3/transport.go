@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/minio/minio-go/v7/pkg/encrypt"
@@ -18,7 +19,7 @@ import (
 // newTransport returns an HTTP/1.1 transport whose connections fail when they are silent for timeout.
 func newTransport(caFile string, timeout time.Duration) (http.RoundTripper, error) {
 	roots, err := loadRoots(caFile)
-	return encryptionCheck{&http.Transport{
+	return responseCheck{&http.Transport{
 		Proxy: selectProxy,
 		DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
 			conn, err := (&net.Dialer{Timeout: timeout}).DialContext(ctx, network, addr)
@@ -78,15 +79,25 @@ func (c timedConn) Write(p []byte) (int, error) {
 
 var errNotEncrypted = errors.New("the S3 server does not confirm the encryption that --s3-sse requests, so the object may be stored unencrypted")
 
-// encryptionCheck fails an upload whose request for encryption the server ignores.
-type encryptionCheck struct{ http.RoundTripper }
+// responseCheck fails the requests that minio-go would wrongly take for successful.
+type responseCheck struct{ http.RoundTripper }
 
-func (e encryptionCheck) RoundTrip(r *http.Request) (*http.Response, error) {
-	response, err := e.RoundTripper.RoundTrip(r)
-	if err == nil && response.StatusCode == http.StatusOK &&
-		r.Header.Get(encrypt.SseGenericHeader) != "" && response.Header.Get(encrypt.SseGenericHeader) == "" {
-		_ = response.Body.Close()
-		return nil, errNotEncrypted
+func (c responseCheck) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := c.RoundTripper.RoundTrip(r)
+	if err != nil || response.StatusCode != http.StatusOK {
+		return response, err
 	}
-	return response, err
+	switch h := response.Header; {
+	case isSigned(r) && strings.HasPrefix(h.Get("Content-Type"), "text/html") && h.Get("X-Amz-Request-Id") == "":
+		err = errNotS3 // a web page would count as an empty listing, or as a damaged object
+	case r.Header.Get(encrypt.SseGenericHeader) != "" && h.Get(encrypt.SseGenericHeader) == "":
+		err = errNotEncrypted
+	default:
+		return response, nil
+	}
+	_ = response.Body.Close()
+	return nil, err
 }
+
+// isSigned tells a request to the bucket from one for a role's credentials.
+func isSigned(r *http.Request) bool { return r.Header.Get("X-Amz-Content-Sha256") != "" }

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"crypto/md5"
 	"crypto/sha256"
@@ -76,9 +77,17 @@ func (b *bucket) uploadWhole(ctx context.Context, name string, body objectstore.
 	}
 	o.ServerSideEncryption, o.DisableContentSha256 = b.encryption, true
 	return b.send(ctx, name, func() error {
-		_, err := b.client.PutObject(ctx, b.name, b.prefix+name, newReader(body), body.Size(), md5Base64, sha256Hex, o)
-		return err
+		sent, err := b.client.PutObject(ctx, b.name, b.prefix+name, newReader(body), body.Size(), md5Base64, sha256Hex, o)
+		return cmp.Or(err, checkStored(sent.ETag))
 	})
+}
+
+// checkStored refuses a success without an ETag, which any web server could have sent.
+func checkStored(etag string) error {
+	if etag == "" {
+		return errNotS3
+	}
+	return nil
 }
 
 // uploadInParts asks for encryption in its first request, and states the condition in its last.
@@ -124,7 +133,7 @@ func (b *bucket) sendParts(ctx context.Context, name, id string, body objectstor
 			return b.send(ctx, name, func() error {
 				sent, err := b.client.PutObjectPart(ctx, b.name, b.prefix+name, id, i+1, newReader(part), part.Size(), o)
 				parts[i] = minio.CompletePart{PartNumber: i + 1, ETag: sent.ETag}
-				return err
+				return cmp.Or(err, checkStored(sent.ETag))
 			})
 		})
 	}

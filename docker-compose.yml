@@ -136,8 +136,7 @@ services:
       - DS_USERS_FILE
     ports:
       - "${DS_BIND:-127.0.0.1}:${DS_PORT:-6379}:6379"
-      - "${DS_BIND:-127.0.0.1}:${DS_OPS_PORT:-8400}:8400"
-    extends: {file: "deploy/ports/tls/${DS_TLS_PORT:-.}/../ports.yml", service: router} # TLS and Sentinel ports
+    extends: {file: "deploy/ports/tls/${DS_TLS_PORT:-.}/../ports.yml", service: router} # ops, TLS and Sentinel ports
     volumes: ["router:/data", "secret:/secret", "private:/private", "${DS_ARCHIVE_VOLUME:-archive}:/archive", *password-file]
     mem_limit: "${DS_ROUTER_MEMORY:-1g}"
     healthcheck:

@@ -142,7 +142,7 @@ for target in $targets; do
 done
 
 # Omit the build sections, because the release includes the images. The file must be self-contained, so it always
-# publishes a TLS port.
+# publishes a TLS port, and has no DS_OPS_BIND.
 {
 	echo "# One router and three servers. Start them with docker compose up -d."
 	[ -n "$prefix" ] || echo "# First run docker load -i on the files image-ds-*.tar of this host's architecture."
@@ -152,6 +152,7 @@ done
 		skip && indent > skip { next }
 		{ skip = 0 }
 		/^ +build:/ { skip = indent; next }
+		/^ +extends:/ { print "      - \"${DS_BIND:-127.0.0.1}:${DS_OPS_PORT:-8400}:8400\" # the ops port, which has no password" }
 		/^ +extends:/ { $0 = "      - \"${DS_BIND:-127.0.0.1}:${DS_TLS_PORT:-}:${DS_TLS_PORT:-6380}\" # unused without TLS" }
 		{ print }' docker-compose.yml | sed -E "s,image: (.*):local$,image: $prefix\1:$version,"
 } >"$dist/compose.yml"

@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-known=$(grep -ohE '\bDS_[A-Z0-9_]+' docker-compose*.yml deploy/three-routers.yml deploy/ports/{tls,sentinel/on}/ports.yml | sort -u)
+known=$(grep -ohE '\bDS_[A-Z0-9_]+' docker-compose*.yml deploy/three-routers.yml deploy/ports/{tls,sentinel/on,ops/bind}/ports.yml | sort -u)
 kept=$(LC_ALL=C sed -nE -e $'1s/^\xef\xbb\xbf//' -e 's/^[[:space:]]*(export[[:space:]]+)?(DS_[A-Za-z0-9_]+).*/\2/p' .env 2>/dev/null || true)
 
 # Suggests the known name with the smallest edit distance, if that is at most a third of the name's length.

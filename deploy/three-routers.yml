@@ -136,16 +136,14 @@ services:
     environment: {<<: *settings, DS_MEMBER: "1"}
     ports:
       - "${DS_BIND:-127.0.0.1}:${DS_PORT_1:-6380}:6379"
-      - "${DS_BIND:-127.0.0.1}:${DS_OPS_PORT_1:-}:8400" # by default any free port
-    extends: {file: "deploy/ports/tls/${DS_TLS_PORT:-.}/../ports.yml", service: router-1} # TLS and Sentinel ports
+    extends: {file: "deploy/ports/tls/${DS_TLS_PORT:-.}/../ports.yml", service: router-1} # ops, TLS and Sentinel ports
     volumes: ["router-1:/data", "secret:/secret", "private:/private", "${DS_ARCHIVE_VOLUME:-archive}:/archive", *password-file]
   router-2:
     <<: *router
     environment: {<<: *settings, DS_MEMBER: "2"}
     ports:
       - "${DS_BIND:-127.0.0.1}:${DS_PORT_2:-6381}:6379"
-      - "${DS_BIND:-127.0.0.1}:${DS_OPS_PORT_2:-}:8400" # by default any free port
-    extends: {file: "deploy/ports/tls/${DS_TLS_PORT:-.}/../ports.yml", service: router-2} # TLS and Sentinel ports
+    extends: {file: "deploy/ports/tls/${DS_TLS_PORT:-.}/../ports.yml", service: router-2} # ops, TLS and Sentinel ports
     volumes: ["router-2:/data", "secret:/secret", "private:/private", "${DS_ARCHIVE_VOLUME:-archive}:/archive", *password-file]
   server-0: *server
   server-1: *server

@@ -4,7 +4,8 @@
 # deploy/ports/tls/${DS_TLS_PORT:-.}/../ports.yml before opening it:
 #     deploy/ports/tls/6390/../ports.yml  is  deploy/ports/tls/ports.yml
 #     deploy/ports/tls/./../ports.yml     is  deploy/ports/ports.yml
-# Both files add the Sentinel ports in the same way, if DS_SENTINEL is set.
+# Both files add the Sentinel ports in the same way, if DS_SENTINEL is set. Those add the ops ports, whose
+# address depends on DS_OPS_BIND.
 services:
   router:
     extends: {file: "sentinel/on/${DS_SENTINEL:-.}/../ports.yml", service: router}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // TestComposePassesSettingsOn checks that every setting in .env reaches the containers, except for
@@ -41,4 +43,19 @@ func TestComposePassesSettingsOn(t *testing.T) {
 	generate("docker-compose.yml", `(?m)(^      - DS_\w+\n)+`, 1, "      - %s\n", router)
 	fixed = append(fixed, "alone")
 	generate("deploy/three-routers.yml", `(?m)(^  DS_\w+:\n)+`, 1, "  %s:\n", router)
+}
+
+// TestComposeBindsOpsPortsSeparately checks that DS_OPS_BIND applies to every ops port that DS_BIND would publish.
+func TestComposeBindsOpsPortsSeparately(t *testing.T) {
+	read := func(name string) string { return string(require.ReadFile(t, "../../../"+name)) }
+	for _, file := range []string{"docker-compose.yml", "deploy/three-routers.yml"} {
+		if strings.Contains(read(file), `:8400"`) {
+			t.Errorf("%s publishes an ops port itself", file)
+		}
+	}
+	_, services, _ := strings.Cut(read("deploy/ports/ops/ports.yml"), "\nservices:")
+	checkGenerated(t, "deploy/ports/ops/bind/ports.yml", func(old string) string {
+		comment, _, _ := strings.Cut(old, "\nservices:")
+		return comment + "\nservices:" + strings.ReplaceAll(services, "DS_BIND:-127.0.0.1", "DS_OPS_BIND")
+	})
 }

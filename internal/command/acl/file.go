@@ -128,12 +128,16 @@ func (us *Users) conflict(name string, u *User) string {
 		return "a line must begin with \"user\" and a name"
 	case us.byName[name] != nil || rejected:
 		return "Duplicate user '" + name + "' found"
-	case name == Default && us.password != "" && (u == nil || !u.On || !u.NoPass || !u.unrestricted):
-		// The unrestricted default user, which ACL SAVE writes if there is no password, is not a conflict:
-		// it gets the password.
+	case name == Default && us.password != "" && !us.agreesWithPassword(u):
 		return "the default user is defined both here and by --requirepass: remove one of the two"
 	}
 	return ""
+}
+
+// agreesWithPassword reports whether u is the unrestricted default user as ACL SAVE writes it: with the password
+// of --requirepass, or without any, in which case it gets that password.
+func (us *Users) agreesWithPassword(u *User) bool {
+	return u != nil && u.On && u.unrestricted && (u.NoPass || slices.Equal(u.Passwords, []string{hashPassword(us.password)}))
 }
 
 // parseLine returns the user that a line defines, or nil and an error message. name is empty if the line

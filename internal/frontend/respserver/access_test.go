@@ -65,6 +65,14 @@ func TestProtectedMode(t *testing.T) {
 	}
 }
 
+func TestUsersFileKeepsThePasswordOfARemovedFlag(t *testing.T) {
+	line := acl.New("both").Snapshot()
+	s := newAccessServer(t, func(c *Config) {
+		c.Settings.UsersFile, c.Changed = require.WriteTempFile(t, line), []Change{{usersRow, checksum(line) + checksum("both"), line}}
+	})
+	require.Equal(t, s.RequiresPassword(), true)
+}
+
 // A journal of release 0.2.0 may hold a user that can't be parsed, and another host may have allowed a value.
 func TestStartsWithoutBadStoredUserOrSetting(t *testing.T) {
 	from := checksum(acl.New("").Snapshot()) + checksum("")

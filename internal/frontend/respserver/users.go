@@ -76,10 +76,11 @@ func (s *Server) startUsers() error {
 func (u *users) restoreLocked(stored Change, password, text string) error {
 	us, at := u.mu.Users, min(len(u.mu.file), len(stored.From))
 	oldFile, oldPassword := stored.From[:at], stored.From[at:]
+	fileHasLogin := !us.NoAuthRequired()
 	us.Restore(stored.To)
 	u.replaced = oldFile != u.mu.file
 	switch {
-	case oldPassword == u.mu.password:
+	case oldPassword == u.mu.password, password == "" && fileHasLogin:
 	case password == "":
 		us.RemoveDefaultPassword(oldPassword)
 	case u.replaced: // both are new, so nothing remains of the stored default user

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 
+	"github.com/distributedstorage/ds/internal/command/acl"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/ops/redisconf"
 	"github.com/distributedstorage/ds/internal/test/require"
@@ -97,6 +98,35 @@ func TestArgumentsOfRedisServer(t *testing.T) {
 			t.Errorf("%s: %q, %v", args, s.Password, err)
 		}
 	}
+}
+
+func TestRedisConfInTheImage(t *testing.T) {
+	parse := func(args ...string) (Standalone, error) {
+		var in redisconf.Reader
+		if err := in.ReadArgs("command line", args); err != nil {
+			return Standalone{}, err
+		}
+		s, _, err := StandaloneProgram{Directives: in.Directives}.Parse([]string{"--data", t.TempDir()}, io.Discard)
+		return s, err
+	}
+	s, err := parse("--timeout", "7", "--config", require.WriteTempFile(t, "timeout 5\nrequirepass a"))
+	if err != nil || s.Password != "a" || s.IdleSeconds != 7 {
+		t.Errorf("--config: password %q, timeout %d, %v", s.Password, s.IdleSeconds, err)
+	}
+	for hosts, want := range map[string]bool{"127.0.0.1 -::1": true, "* -::*": false} {
+		if s, err := parse("--bind", hosts); err != nil || strings.Contains(s.Warnings, "other containers") != want {
+			t.Errorf("bind %s: %q, %v", hosts, s.Warnings, err)
+		}
+	}
+	// This is what ACL SAVE writes on a Redis that has requirepass.
+	users := require.WriteTempFile(t, acl.New("a").Snapshot())
+	for password, want := range map[string]bool{"a": true, "b": false} {
+		if _, err := parse("--aclfile", users, "--requirepass", password); (err == nil) != want {
+			t.Errorf("aclfile with requirepass %s: %v", password, err)
+		}
+	}
+	_, err = parse(t.TempDir())
+	require.ErrorContains(t, err, "missing on the host")
 }
 
 func TestEveryConfigSettingHasAFlag(t *testing.T) {

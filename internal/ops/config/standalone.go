@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/ops/redisconf"
@@ -48,11 +49,22 @@ func (p StandaloneProgram) Parse(args []string, out io.Writer) (Standalone, Comm
 		}
 	}
 	load := func(f *validator) { s.loadDirectives(f, p.Directives) }
-	command, err := program{p.Name, p.About, p.Version, rows, load, s.resolve, &s.Summary}.parse(args, out)
+	resolve := func(f *validator) {
+		s.resolve(f)
+		if p.Defaults["clients"] == "" && s.Clients != "" && s.bind != nil && s.IsLocal(s.Clients) { // the image
+			f.warn("bind-hosts", "has only loopback addresses, so published ports and other containers can't reach the store")
+		}
+	}
+	command, err := program{p.Name, p.About, p.Version, rows, load, resolve, &s.Summary}.parse(args, out)
 	return s, command, err
 }
 
 func (s *Standalone) loadDirectives(f *validator, list []redisconf.Directive) {
+	// The flags of redis-server arrive as directives, but --config is needed before they are translated.
+	i := slices.IndexFunc(list, func(d redisconf.Directive) bool { return d.Name == "config" && len(d.Args) == 1 })
+	if i >= 0 && f.text["config"] == "" {
+		f.text["config"], list = list[i].Args[0], slices.Concat(list[:i], list[i+1:])
+	}
 	s.Redis, f.reserved = s.applyDirectives(f, list).Files, s.Memory/2
 	if dir := s.Redis.Dir; dir != "" {
 		if _, err := os.Stat(dir); f.given["data"] {

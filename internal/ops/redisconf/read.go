@@ -44,7 +44,7 @@ func (r *Reader) ReadFile(path string) (err error) {
 	}
 	file := os.Stdin
 	if path != "-" {
-		if file, err = os.Open(path); err != nil {
+		if file, err = openFile(path); err != nil {
 			return err
 		}
 		defer file.Close()
@@ -66,6 +66,18 @@ func (r *Reader) ReadFile(path string) (err error) {
 		}
 	}
 	return nil
+}
+
+// openFile explains the two usual faults of a file that is mounted into a container.
+func openFile(path string) (*os.File, error) {
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		return nil, fmt.Errorf("%s is a directory, not a file. Docker mounts a new directory if the file is missing on the host", path)
+	}
+	file, err := os.Open(path)
+	if os.IsPermission(err) {
+		err = fmt.Errorf("%w; make the file readable by this user (uid %d)", err, os.Getuid())
+	}
+	return file, err
 }
 
 func (r *Reader) addLine(place, line string) error {

@@ -52,6 +52,32 @@ priorityClassName: {{ quote . }}
 {{- with $affinity }}{{ toYaml . }}{{ end -}}
 {{- end }}
 
+{{/*
+The node label whose values the store takes for its zones. If nodeSelector or affinity confines the pods to one
+zone, the replicas of a key must be kept on different nodes instead. A running release keeps its zones:
+while its pods were replaced, the first server in another zone would get a replica of every key.
+*/}}
+{{- define "ds.failureDomainLabel" -}}
+{{- $label := .Values.spread.zoneLabel -}}
+{{- $terms := dig "nodeAffinity" "requiredDuringSchedulingIgnoredDuringExecution" "nodeSelectorTerms" list (.Values.affinity | default dict) -}}
+{{- $zones := list -}}
+{{- range $terms -}}
+  {{- $allowed := list "any" "other" -}}
+  {{- range .matchExpressions -}}
+    {{- if and (eq .key $label) (eq .operator "In") }}{{ $allowed = .values }}{{ end -}}
+  {{- end -}}
+  {{- $zones = concat $zones $allowed -}}
+{{- end -}}
+{{- $confined := or (hasKey (.Values.nodeSelector | default dict) $label) (eq (len (uniq $zones)) 1) -}}
+{{- range $component := ternary (list "router" "server") list $confined -}}
+  {{- $set := lookup "apps/v1" "StatefulSet" $.Release.Namespace (printf "%s-%s" (include "ds.fullname" $) $component) -}}
+  {{- range dig "spec" "template" "spec" "initContainers" list $set -}}
+    {{- if has $label (.command | default list) }}{{ $confined = false }}{{ end -}}
+  {{- end -}}
+{{- end -}}
+{{- ternary "kubernetes.io/hostname" $label $confined -}}
+{{- end }}
+
 {{/* Takes the root context, the image's program, and the values with the resources. */}}
 {{- define "ds.containerSettings" -}}
 {{- $image := (first .).Values.image -}}

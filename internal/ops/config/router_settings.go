@@ -221,7 +221,7 @@ func (r *Router) replicationRows() []Setting {
 		{flag: "away-after", value: millis(&c.AwayMillis, 10*time.Millisecond, 10*time.Minute),
 			help: "Time without a response after which a server is considered down; at least twice --heartbeat, at most 10m."},
 		{flag: "read", value: either(&c.ReadOne, "all", "one"), initial: "all",
-			help: "Which replicas a read queries. all: every replica, repairing those that differ (read repair). one: a single replica that has every acknowledged write, which is equally consistent and faster, and leaves finding differences to --sweep."},
+			help: "Whether a read queries all replicas or one. all: every replica, repairing those that differ (read repair). one: a single replica that has every acknowledged write, which is equally consistent and faster, and leaves finding differences to --sweep."},
 		{flag: "slow-after", value: number(&c.SlowMisses, 1, 1000),
 			help: "Number of missed deadlines after which a server is considered slow, {range}. Commands don't wait for a slow server while other replicas suffice. Misses less than 40 % of --deadline apart count as one."},
 		{flag: "slow-clean", value: millis(&c.SlowCleanMillis, 100*time.Millisecond, 10*time.Minute),

@@ -18,17 +18,16 @@ var write = flag.Bool("write", false, "regenerate docs/settings.md and the varia
 const generatedHead = `
 ## Common settings
 
-Defaults are in parentheses. The rest of this page is generated from ` + "`--help`" + ` by the tests of
-` + "`internal/ops/config`, with the flag `-write`" + `.
+Defaults are in parentheses. The rest of this page is generated from ` + "`--help`" + `.
 `
 
 // commonFlags are the router's settings that most operators need, and tuningFlags those whose defaults suit
-// most stores. The page lists all others under "Deployment".
+// most stores. The page lists all others under "Deployment". Only the common ones have their whole help text.
 var (
 	commonFlags = strings.Fields(`clients ops data secret-file routers member number-of-servers duplication
-		requirepass-file sentinel maxmemory maxmemory-policy`)
+		requirepass-file sentinel maxmemory maxmemory-policy durability`)
 	tuningFlags = regexp.MustCompile(`^(max|script|slow|scrub|sweep|sync)\b|-(budget|cache|cap)$|` +
-		`^(durability|deadline|heartbeat|away-after|read)$`)
+		`^(deadline|heartbeat|away-after|read)$`)
 )
 
 // checkGenerated checks that generate leaves a file of the repository unchanged. With -write it updates the
@@ -62,15 +61,23 @@ func formatSettings() string {
 		case slices.Contains(commonFlags, name):
 			common += line
 		case tuningFlags.MatchString(name):
-			tuning += line
+			tuning += firstSentence(line)
 		default:
-			deployment += line
+			deployment += firstSentence(line)
 		}
 	}
 	return generatedHead + "\n### Router\n\n" + common +
 		"\n### Server\n\nThe server also has the router's `--log` and `--log-level`.\n\n" + strings.Join(server, "") +
-		"\n## Deployment\n\nThese router settings are for particular setups, and for recovery.\n\n" + deployment +
+		"\n## Deployment\n\nThese router settings are for particular setups, and for recovery. " +
+		"The router's `--help` has the details: in Compose, run `/router --help` in its container.\n\n" + deployment +
 		"\n## Tuning\n\nThe defaults of these router settings suit most stores.\n\n" + tuning
+}
+
+func firstSentence(line string) string {
+	if first, _, cut := strings.Cut(line, ". "); cut {
+		return first + ".\n"
+	}
+	return line
 }
 
 // flagLines returns one Markdown line per flag.

@@ -54,6 +54,9 @@ func classify(err error) error {
 func isFromS3(r minio.ErrorResponse) bool { return r.XMLName.Local != "" || r.RequestID != "" }
 
 func findCause(r minio.ErrorResponse) error {
+	if r.Code == "AuthorizationHeaderMalformed" && r.Region == "" && strings.Contains(r.Message, "Credential") {
+		return objectstore.ErrCredentials // the access key has a slash, so it is probably the secret key
+	}
 	switch r.Code {
 	case "NoSuchKey":
 		return objectstore.ErrNotFound

@@ -35,6 +35,7 @@ func create(t *testing.T, s objectstore.Store) error {
 }
 
 func TestRefusalsNameTheirCause(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		status     int
 		code, want string
@@ -92,6 +93,7 @@ func TestInvalidSettingsAreRefused(t *testing.T) {
 }
 
 func TestSilentServerTimesOut(t *testing.T) {
+	t.Parallel()
 	c := mock(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet {
 			w.Header().Set("Last-Modified", time.Now().UTC().Format(http.TimeFormat))

@@ -16,6 +16,7 @@ import (
 )
 
 func TestPageOfAProxyIsAnOutage(t *testing.T) {
+	t.Parallel()
 	for name, page := range map[string]http.HandlerFunc{
 		"no route":    http.NotFound,
 		"maintenance": func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html><body>back soon</body></html>") },
@@ -34,6 +35,7 @@ func TestPageOfAProxyIsAnOutage(t *testing.T) {
 }
 
 func TestFailedStepOfAMultipartUploadIsRepeated(t *testing.T) {
+	t.Parallel()
 	for query, fault := range map[string]s3test.Fault{
 		"partNumber=2": s3test.Refuse(409, "OperationAborted"),
 		"partNumber=1": func(http.ResponseWriter, *http.Request, http.Handler) {},
@@ -84,6 +86,7 @@ func TestRefusedCredentialsAreObtainedAgain(t *testing.T) {
 }
 
 func TestThrottledFirstRequestHasTheWholeTimeout(t *testing.T) {
+	t.Parallel()
 	var requests atomic.Int32
 	s := open(t, mock(t, func(w http.ResponseWriter, r *http.Request) {
 		if w.Header().Set("ETag", "e"); requests.Add(1) <= 2 {

@@ -25,26 +25,26 @@ func (us *Users) Rejected() (list []Rejected) {
 	return list
 }
 
-// Load replaces all users with those of an ACL file. The default user stays if the file does not define it, and
-// never loses its password. The error names every invalid line, but no password, and means that nothing has
-// changed.
+// Load replaces all users with those of an ACL file; default stays if the file does not define it. The
+// error names every invalid line, but no password, and means that nothing has changed.
 func (us *Users) Load(path, text string) error {
 	next, errs := us.parse(path, text)
 	if len(errs) > 0 {
 		return joinErrors(errs)
 	}
-	us.replace(next)
+	us.replace(next, New(us.password).defaultLoginRules())
 	return nil
 }
 
 // LoadAtStart is like Load, but a user with an invalid rule is Rejected and the others are loaded. A line that
-// can't be attributed to one user is still an error, because it may have been meant to restrict default.
+// can't be attributed to one user is still an error, because it may have been meant to restrict default. The
+// default user never loses its password, because a restart is no request to open the store.
 func (us *Users) LoadAtStart(path, text string) error {
 	next, errs := us.parse(path, text)
 	if len(errs) > len(next.rejected) {
 		return joinErrors(errs)
 	}
-	us.replace(next)
+	us.replace(next, us.defaultLoginRules())
 	return nil
 }
 
@@ -60,7 +60,8 @@ func (us *Users) Restore(lines string) {
 
 func joinErrors(errs []string) error { return errors.New(strings.Join(errs, "; ")) }
 
-func (us *Users) replace(next *Users) {
+// replace takes the users of a file. It applies login to a default user that the file leaves open.
+func (us *Users) replace(next *Users, login []string) {
 	switch u := next.byName[Default]; {
 	case u == nil:
 		next.byName[Default] = us.byName[Default]
@@ -68,7 +69,7 @@ func (us *Users) replace(next *Users) {
 			next.rejected[Default] = r
 		}
 	case u.On && u.NoPass:
-		next.byName[Default], _, _ = u.withRules(us.defaultLoginRules(), us.AllChannels)
+		next.byName[Default], _, _ = u.withRules(login, us.AllChannels)
 	}
 	us.byName, us.rejected = next.byName, next.rejected
 	us.Changes++

@@ -1,6 +1,7 @@
 package respserver
 
 import (
+	"cmp"
 	"io"
 	"maps"
 	"net"
@@ -161,6 +162,9 @@ func TestDefaultKeepsItsStoredLogin(t *testing.T) {
 		expect("a restart", start(c.nextFlag))
 		expect("a second restart", start(c.nextFlag))
 		if c.flag == c.nextFlag {
+			if strings.Contains(c.nextFile, open) { // as in Redis, the command applies that line
+				c.accepted = cmp.Or(c.flag, "flag set file")
+			}
 			require.NoError(t, first.load(first.read, (*acl.Users).Load))
 			expect("ACL LOAD", first)
 		}

@@ -42,6 +42,9 @@ func (l *archiveLocation) openArchive(s *session) (*archive.Archive, error) {
 	if err != nil {
 		return nil, err
 	}
+	if _, err := archive.Exists(s.ctx, store); err != nil { // Open would take a wrong endpoint for an outage, and wait
+		return nil, err
+	}
 	return archive.Open(s.ctx, store)
 }
 
@@ -183,7 +186,9 @@ func (c *archiveVerifyCmd) Run(s *session) error {
 
 // adviseOnDefect verifies the newest base, if that is later than the last intact point. a may be nil.
 func adviseOnDefect(s *session, a *archive.Archive, intact archive.Mark) string {
-	if a != nil && a.LatestBase().Segment > intact.Segment {
+	if a == nil || !a.IsContinuable() {
+		return "an archiver that starts can't continue after a damaged last segment: archive to a new prefix or directory"
+	} else if a.LatestBase().Segment > intact.Segment {
 		if v, err := a.Verify(s.ctx, a.LatestBase().Time()); err == nil {
 			return fmt.Sprintf("the segments of the newest points are intact, so no new base is needed: --since %s checks only those", v.From)
 		}

@@ -138,6 +138,11 @@ func TestArchiveRecoversFromADamagedSegment(t *testing.T) {
 	s.awaitListed("gap of", 1)
 	s.expect(exitNo, "no new base is needed: --since 2", "archive", "verify", s.dir)
 	s.expect(exitOK, "If the store lost keys then, use --at 2", "export", s.dir)
+	s.expect(exitOK, "archiving is off", "archive", "stop")
+	s.wait()
+	segments, _ := filepath.Glob(filepath.Join(s.dir, "segments/*/*/*.seg"))
+	require.NoError(t, os.Truncate(segments[len(segments)-1], 0))
+	s.expect(exitNo, "new prefix", "archive", "verify", s.dir)
 }
 
 //test:compat

@@ -97,7 +97,7 @@ func (f *sourceFlags) openSource(s *session, location string, bar *phasedProgres
 		}
 	})
 	if errors.Is(err, objectstore.ErrNotFound) {
-		advice = suggestObjects(s.ctx, parent)
+		advice, err = suggestObjects(s.ctx, parent), fmt.Errorf("there is no dump or archive at %s", location)
 	}
 	return from, advice, err
 }

@@ -67,6 +67,9 @@ func Open(ctx context.Context, store objectstore.Store) (*Archive, error) {
 	return a, nil
 }
 
+// IsContinuable reports whether the last segment's header is intact, as an archiver needs it.
+func (a *Archive) IsContinuable() bool { return a.tailDefect == nil }
+
 func (a *Archive) findEnds(ctx context.Context) (err error) {
 	a.newest, a.tailDefect = new(header), nil
 	if a.first, err = a.findEnd(ctx, false); a.first == 0 || err != nil {
@@ -159,8 +162,8 @@ func (a *Archive) listEnd(ctx context.Context, prefix string, highest bool, limi
 
 func (a *Archive) retry(ctx context.Context, request func() error) error {
 	var outage respclient.Outage
-	err := request()
-	for began := time.Now(); objectstore.IsTransient(err) && time.Since(began) < a.retryTimeout; err = request() {
+	began, err := time.Now(), request()
+	for ; objectstore.IsTransient(err) && time.Since(began) < a.retryTimeout; err = request() {
 		if err := outage.BackOff(ctx); err != nil {
 			return err
 		}

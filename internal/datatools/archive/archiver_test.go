@@ -3,6 +3,8 @@ package archive
 import (
 	"context"
 	"encoding/json"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -183,6 +185,18 @@ func TestSpoolOutlastsTheStore(t *testing.T) {
 	before := latest(t, s.bucket).Segment
 	s.start()
 	require.Eventually(t, "the upload", func() bool { return open(t, s.bucket).newest.Segment > before })
+}
+
+//test:large
+func TestUnwritableSpoolEndsTheArchiver(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	p := s.start().await("base is complete")
+	require.NoError(t, os.Rename(s.cfg.Spool, filepath.Join(t.TempDir(), "moved")))
+	s.do("SET", "a", 1)
+	require.ErrorContains(t, p.wait(), "the spool can't be")
+	require.NoError(t, s.start().await("restore points resume").stop())
+	require.Equal(t, listKeys(t, latest(t, s.bucket)), "0:a")
 }
 
 //test:large

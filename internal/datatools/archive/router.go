@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"strconv"
 	"strings"
@@ -70,7 +71,10 @@ func (a *archiver) followFeed(ctx context.Context, opened func()) error {
 		}
 		if err == nil {
 			a.busySince = time.Time{}
-			err = a.spoolStream(ctx)
+			if err = a.spoolStream(ctx); errors.As(err, new(*fs.PathError)) {
+				// Opening the feed again at once would only add useless segments.
+				return fmt.Errorf("the spool can't be written: %w", err)
+			}
 			if time.Since(began) > time.Second {
 				outage = respclient.Outage{}
 			}

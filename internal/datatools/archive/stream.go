@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"time"
 
@@ -89,7 +88,7 @@ func (s *stream) addCut(cut *changes.Cut, last bool) error {
 		return nil
 	}
 	if err := s.writer.addCut(cut); err != nil {
-		return fmt.Errorf("the spool can't be written: %w", err)
+		return err
 	}
 	if cut.Flags&changes.Opens == 0 {
 		s.status.setOutcome(reading, nil)

@@ -44,7 +44,7 @@ func TestPageOfMetrics(t *testing.T) {
 	queues := metricDocLines(t, startStoreWithQueues(t))
 	maps.DeleteFunc(queues, func(name, _ string) bool { return router[name] != "" })
 	const path = "../docs/monitoring.md"
-	prose, _, _ := strings.Cut(require.ReadFile(t, path), metricsHeading)
+	prose, _, _ := strings.Cut(string(require.ReadFile(t, path)), metricsHeading)
 	page := prose + metricsHeading + metricsIntroduction + "\n### Router\n\n" + sorted(router) + "\n### Three routers\n\n" + sorted(group) +
 		"\n### Queues\n\nOnly with [`--queue-metrics`](#queue-metrics).\n\n" + sorted(queues) + "\n### Server\n\n" + sorted(server)
 	if *write {

@@ -16,7 +16,7 @@ const archiverWait = 20 * time.Second
 // pointFlags choose a restore point of an archive.
 type pointFlags struct {
 	At          string `xor:"point" placeholder:"TIME" help:"For an archive: use the last restore point up to this time, such as 2027-01-31T14:02:07Z or --at=-10m. The default is the newest point."`
-	BeforeFlush bool   `xor:"point" help:"For an archive: use the point before the latest FLUSHALL or FLUSHDB, passing over those that deleted less than half as much as another one within a day. Only the keys of --db and --match count. Without --db, restore selects the databases that were flushed."`
+	BeforeFlush bool   `xor:"point" help:"For an archive: use the point before the latest FLUSHALL or FLUSHDB, passing over those that deleted less than half as much as another one within a day; with --replace, you must choose then. Only the keys of --db and --match count. Without --db, restore selects the databases that were flushed."`
 	ShiftExpiry bool   `help:"For an archive: give keys and hash fields the TTL that they had at the restore point, instead of their expiry time."`
 }
 
@@ -81,6 +81,10 @@ func (f *sourceFlags) findPoint(s *session, a *archive.Archive, at time.Time, no
 	if err != nil {
 		return archive.Mark{}, err
 	}
+	if n := len(c.Later); n > 0 && f.overwrites {
+		return archive.Mark{}, fmt.Errorf("the latest flush deleted much less than an earlier one, so --replace needs a choice. "+
+			"In place of --before-flush, use %s for the latest, or %s for the larger one", formatUndoFlags(c.Later[n-1]), formatUndoFlags(c.Flush))
+	}
 	note("undoing the " + describeFlush(c.Flush))
 	if emptied := c.ListEmptied(); f.hasStore && f.DB == nil && emptied != nil {
 		f.DB = emptied
@@ -93,10 +97,10 @@ func (f *sourceFlags) findPoint(s *session, a *archive.Archive, at time.Time, no
 		note("the writes between the start of that gap and the flush are not in the archive")
 	}
 	if n := len(c.Later); n > 0 {
-		note(fmt.Sprintf("later flushes (%d) deleted much less; the point before the last one is --at %s", n, c.Later[n-1].Before))
+		note(fmt.Sprintf("later flushes (%d) deleted much less; %s undoes the last one", n, formatUndoFlags(c.Later[n-1])))
 	}
 	if c.Earlier != nil && c.Earlier.Before != c.Before {
-		note(fmt.Sprintf("the point before the previous flush is --at %s", c.Earlier.Before))
+		note(fmt.Sprintf("%s undoes the previous flush", formatUndoFlags(*c.Earlier)))
 	}
 	return c.Before, nil
 }

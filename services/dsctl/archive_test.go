@@ -123,6 +123,12 @@ func TestUndoingFlushdbSparesOtherDatabases(t *testing.T) {
 	difftest.Transcript(t, s.addr, "FLUSHDB", "FLUSHALL")
 	s.expect(exitOK, "4 keys restored", "restore", s.dir, "--before-flush")
 	expectValues("after")
+
+	// A guess between two flushes overwrites nothing.
+	difftest.Transcript(t, s.addr, "SELECT 1", "FLUSHDB")
+	s.expect(exitFailed, "--db 1 for the latest", "restore", s.dir, "--before-flush", "--replace")
+	s.expect(exitOK, "1 keys restored", "restore", s.dir, "--before-flush", "--replace", "--db", "1")
+	expectValues("after")
 }
 
 //test:large

@@ -98,7 +98,7 @@ type restoreCmd struct {
 func (r *restoreCmd) Run(s *session) error {
 	bar := newPhasedProgress(s.notes)
 	defer bar.end()
-	r.hasStore = true
+	r.hasStore, r.overwrites = true, r.Replace
 	from, advice, err := r.openSource(s, r.File, bar)
 	if err != nil {
 		return fmt.Errorf("%w. Nothing was restored%s", err, advice)

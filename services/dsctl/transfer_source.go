@@ -30,8 +30,9 @@ type sourceFlags struct {
 	pointFlags
 	bucketFlags
 
-	hasStore  bool // the command uses --addr
-	isArchive bool // set by openSource
+	hasStore   bool // the command uses --addr
+	overwrites bool // and may replace the store's keys
+	isArchive  bool // set by openSource
 }
 
 // patternList keeps every byte of each value, also commas and backslashes.

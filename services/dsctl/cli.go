@@ -93,7 +93,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (status i
 	var c cli
 	parser := kong.Must(&c, kong.Name("dsctl"),
 		kong.Description("Inspect and operate a DistributedStorage cluster, or run one for development."),
-		kong.UsageOnError(), kong.Writers(stdout, stderr), kong.Vars{"version": "dsctl " + build.Version()},
+		kong.ShortUsageOnError(), kong.Writers(stdout, stderr), kong.Vars{"version": "dsctl " + build.Version()},
 		kong.NamedMapper("verbatim", kong.MapperFunc(decodeVerbatim)),
 		kong.Exit(func(code int) { panic(exit(code)) }))
 	chosen, err := parser.Parse(args)

@@ -103,7 +103,7 @@ func (f *Facts) addComponentProblems(a *Verdict) {
 		quorum+byNumber(f.RoutersAway, " Start it, or check its log for why it has not joined the group.",
 			" Start them, or check their logs for why they have not joined the group."))
 	add(sets.full != 0, Needy, headline("Server", sets.full, "nearly full"),
-		"Delete keys, or add disk space or memory. Once "+byNumber(sets.full, "it", "a server")+" is full, writes that need more space on it fail.")
+		"Delete keys, or add disk space, memory or a server. Once "+byNumber(sets.full, "it", "a server")+" is full, writes that need more space on it fail.")
 	add(sets.slow != 0, Needy, headline("Server", sets.slow, "slow"),
 		byNumber(sets.slow, "Commands do not wait for it. Check its disk and its log.", "Commands do not wait for them. Check their disks and their logs."))
 	add(moves && f.Resizing.Waits != "", Needy, "Rebalancing is blocked", sentence(f.Resizing.Waits))

@@ -98,7 +98,8 @@ func TestNamesOfTheLastRelease(t *testing.T) {
 	for was, is := range map[string]string{old.Router: binaries.Router, old.Server: binaries.Server} {
 		checkNoneRemoved(t, regexp.MustCompile(`--[a-z][a-z-]*`), help(t, was), help(t, is))
 	}
-	checkNoneRemoved(t, regexp.MustCompile(`\b(ds|DS)_\w+`), manual(t, release), manual(t, "../../.."))
+	guide := string(require.ReadFile(t, "../../../CONTRIBUTING.md")) // it has the variables of the tests
+	checkNoneRemoved(t, regexp.MustCompile(`\b(ds|DS)_\w+`), manual(t, release), manual(t, "../../..")+guide)
 }
 
 func checkNoneRemoved(t *testing.T, names *regexp.Regexp, was, is string) {

@@ -58,11 +58,11 @@ test-compat: # Tests against earlier releases, Redis' own suite, client librarie
 test-e2e: # Builds the images, and runs a short chaos test and the e2e suite on containers
 	@deploy/test.sh e2e
 
-test-kubernetes: images $(HELM_DIR)/helm # Tests the chart and the manifest on a real cluster, as root (make deps KUBERNETES=1)
+test-kubernetes: images $(HELM_DIR)/helm $(VERSITYGW_DIR)/versitygw # Tests the chart and the manifest on a real cluster, as root (make deps KUBERNETES=1)
 	@deploy/needs.sh $(KUBE_PACKAGES)
 	$(BUILD_ENV) go build -C internal/test/kubernetes $(TOOL_FLAGS) -o "$(TOOLS)/kubernetes/" \
 		-ldflags='-s -X k8s.io/component-base/version.gitVersion=$(KUBE_VERSION)' ./kube k8s.io/kubernetes/cmd/kubectl
-	$(BUILD_ENV) PATH="$(HELM_DIR):$(TOOLS)/kubernetes:$$PATH" go test -C internal/test/kubernetes -count=1 -timeout 90m -v . $(ARGS)
+	$(BUILD_ENV) PATH="$(HELM_DIR):$(VERSITYGW_DIR):$(TOOLS)/kubernetes:$$PATH" go test -C internal/test/kubernetes -count=1 -timeout 90m -v . $(ARGS)
 
 test-all: lint # Runs the linters and all five tiers
 	@deploy/test.sh unit integration compat sim e2e

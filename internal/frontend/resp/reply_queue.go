@@ -17,6 +17,7 @@ type replyQueue struct {
 	out       []byte        // replies that are ready to be sent
 	shared    []SharedValue // values to interleave with out
 	truncated bool          // out ends inside a long reply that has failed, so nothing may follow
+	keepsOut  bool          // long replies are the rule, so out is reused at any size
 }
 
 // slot is a command that awaits the core's response, or a finished reply that awaits its turn.
@@ -117,7 +118,7 @@ func (q *replyQueue) appendShared(value []byte, reserved bool) {
 func (q *replyQueue) resetOutput() {
 	clear(q.shared)
 	q.shared = q.shared[:0]
-	if cap(q.out) > maxIdleBuffer {
+	if cap(q.out) > maxIdleBuffer && !q.keepsOut {
 		q.out = nil
 	}
 	q.out = q.out[:0]

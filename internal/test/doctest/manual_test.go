@@ -32,6 +32,8 @@ var coveredBy = map[string]string{
 	"test":     ".ci/run runs it",
 	"test-all": ".ci/run runs its tiers",
 	"release":  "e2e runs deploy/release.sh",
+
+	"redis-suite": "deploy/test.sh runs it in the compat tier",
 }
 
 // TestMake checks that every documented make target is tested somewhere.

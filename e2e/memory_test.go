@@ -14,8 +14,11 @@ import (
 
 // Many clients write and read values of the default maximum size (--max-value), also while a server is down
 // and the router must keep them on disk. No container may exceed its memory limit from docker-compose.yml.
+//
+// The test runs alone, because it saturates two cores and the disk. Beside other tests, the router and all
+// servers can stall for longer than --away-after, and a write then rightly fails with UNKNOWN.
 func TestLongestValues(t *testing.T) {
-	parallelDockerTest(t)
+	needDocker(t)
 	s := compose(t)
 	const length, clients = 32 << 20, 16
 	patient := redis.NewClient(&redis.Options{Addr: s.Clients, PoolSize: clients, ReadTimeout: -1})

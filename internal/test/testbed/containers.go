@@ -139,10 +139,7 @@ func (s *Containers) Kill(ctx context.Context, service string) error {
 // Crash sends SIGKILL to the container's process, so that Docker's restart policy restarts it. If this host
 // cannot see the process, Crash restarts the container without a grace period.
 func (s *Containers) Crash(ctx context.Context, service string) error {
-	if pid, ok := s.hostPID(ctx, service); ok && syscall.Kill(pid, syscall.SIGKILL) == nil {
-		return nil
-	}
-	return s.runDocker(ctx, service, "restart", "-t", "0")
+	return s.sendSignal(ctx, service, syscall.SIGKILL, "restart", "-t", "0")
 }
 
 // Start starts a killed or stopped container on its existing volume.
@@ -155,14 +152,23 @@ func (s *Containers) Stop(ctx context.Context, service string) error {
 	return s.runDocker(ctx, service, "stop", "-t", "15")
 }
 
-// Pause freezes a container.
+// Pause freezes a container's process. It prefers SIGSTOP to docker pause, which can freeze a health check
+// while that starts. Docker then waits for the check forever, and can't unpause the container.
 func (s *Containers) Pause(ctx context.Context, service string) error {
-	return s.runDocker(ctx, service, "pause")
+	return s.sendSignal(ctx, service, syscall.SIGSTOP, "pause")
 }
 
 // Resume unfreezes a paused container.
 func (s *Containers) Resume(ctx context.Context, service string) error {
-	return s.runDocker(ctx, service, "unpause")
+	return s.sendSignal(ctx, service, syscall.SIGCONT, "unpause")
+}
+
+// sendSignal signals a container's process. If this host can't do that, it runs a Docker command instead.
+func (s *Containers) sendSignal(ctx context.Context, service string, signal syscall.Signal, command ...string) error {
+	if pid, ok := s.hostPID(ctx, service); ok && syscall.Kill(pid, signal) == nil {
+		return nil
+	}
+	return s.runDocker(ctx, service, command...)
 }
 
 func (s *Containers) runDocker(ctx context.Context, service string, command ...string) error {

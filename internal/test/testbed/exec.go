@@ -2,6 +2,7 @@ package testbed
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"os/exec"
@@ -17,12 +18,16 @@ func run(ctx context.Context, dir string, env []string, name string, args ...str
 	var out, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &stderr
 	if err := cmd.Run(); err != nil {
+		err = cmp.Or(context.Cause(ctx), err)
 		return out.String(), fmt.Errorf("%s %s: %w\n%s", name, strings.Join(args, " "), err, tail(stderr.String(), 40))
 	}
 	return out.String(), nil
 }
 
+// docker runs a short Docker command. Its timeout turns a hung engine into a failure.
 func docker(ctx context.Context, args ...string) (string, error) {
+	ctx, cancel := WithTimeout(ctx, WaitTimeout)
+	defer cancel()
 	return run(ctx, "", nil, "docker", args...)
 }
 

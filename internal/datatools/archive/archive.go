@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -18,7 +19,7 @@ import (
 const (
 	// retryTimeout is how long a reader retries a request after transient failures.
 	retryTimeout = 30 * time.Second
-	// maxDetour is the number of defective segments in a row that a search passes over.
+	// maxDetour is the number of defective segments in a row that a search passes over. A hole counts as one.
 	maxDetour = 100
 	// maxListed is the number of names at which a listing is narrowed. It is below the size of S3's pages.
 	maxListed = 900
@@ -216,10 +217,43 @@ func (a *Archive) search(ctx context.Context, reached func(*header) bool) (befor
 
 // probe returns the first readable header in a range, or nil.
 func (a *Archive) probe(ctx context.Context, from, to int64) (*header, error) {
-	for n := from; n <= to; n++ {
-		if h, err := a.readHeader(ctx, n); !IsDefect(err) || n-from == maxDetour {
+	for n, defects := from, 0; n <= to; defects++ {
+		h, err := a.readHeader(ctx, n)
+		if !IsDefect(err) || defects == maxDetour {
 			return h, err
+		}
+		if n++; errors.Is(err, ErrMissing) {
+			if n, err = a.skipHole(ctx, n, to); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return nil, nil
+}
+
+// skipHole advances n to a listed segment. It stops at to, which may be too new for a listing.
+func (a *Archive) skipHole(ctx context.Context, n, to int64) (int64, error) {
+	for n < to {
+		listed, end, err := a.listDirectory(ctx, n)
+		for ; n < min(end, to); n++ {
+			if err != nil || listed[n] {
+				return n, err
+			}
+		}
+	}
+	return n, nil
+}
+
+// listDirectory returns the segments in the directory of segment n, and the first number of the next one.
+func (a *Archive) listDirectory(ctx context.Context, n int64) (listed map[int64]bool, end int64, err error) {
+	listed = map[int64]bool{}
+	err = a.retry(ctx, func() error {
+		return a.store.List(ctx, path.Dir(segmentName(n))+"/", func(o objectstore.Object) error {
+			if n, ok := parseSegmentName(o.Name); ok {
+				listed[n] = true
+			}
+			return nil
+		})
+	})
+	return listed, n - n%directorySegments + directorySegments, err
 }

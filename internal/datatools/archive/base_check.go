@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/datatools/objectstore"
@@ -42,14 +41,8 @@ func (a *Archive) checkNeeded(ctx context.Context, h *header, from int64) (next 
 	if from < h.Base.First || from > h.Segment {
 		from = h.Base.First
 	}
-	dir, listed := path.Dir(segmentName(from)), map[int64]bool{}
-	err = a.store.List(ctx, dir+"/", func(o objectstore.Object) error {
-		if n, ok := parseSegmentName(o.Name); ok {
-			listed[n] = true
-		}
-		return nil
-	})
-	for next = from; err == nil && path.Dir(segmentName(next)) == dir; next++ {
+	listed, end, err := a.listDirectory(ctx, from)
+	for next = from; err == nil && next < end; next++ {
 		if next <= h.Segment && !listed[next] { // the listing may lag
 			_, err = a.readHeader(ctx, next)
 		}

@@ -273,6 +273,33 @@ func TestLongArchive(t *testing.T) {
 	}
 }
 
+func TestSearchPassesOverALargeHole(t *testing.T) {
+	const holeFrom, holeTo, secondBase, last = 500, 3200, 3300, 4000
+	store, h, marks := new(memoryStore), new(header), map[int64]Mark{}
+	for n := int64(1); n <= last; n++ {
+		flags := map[int64]changes.Flags{1: changes.BeginsBase, 2: changes.EndsBase}[n%secondBase]
+		h = h.follow(&changes.Cut{Flags: flags | changes.Complete, Time: scriptStart + n*60_000}, 0)
+		if marks[n] = h.Mark; n < holeFrom || n > holeTo {
+			store.put(n, string(h.seal()))
+		}
+	}
+	a := open(t, store)
+	for _, n := range []int64{2, holeFrom - 1, secondBase + 2, last} {
+		store.requests.Store(0)
+		m, err := a.FindAt(t.Context(), marks[n].Time())
+		require.NoError(t, err)
+		require.Equal(t, m, marks[n])
+		if requests := store.requests.Load(); requests > 50 {
+			t.Errorf("%d requests for segment %d", requests, n)
+		}
+	}
+	_, err := a.FindAt(t.Context(), marks[holeTo].Time())
+	require.ErrorContains(t, err, segmentName(holeFrom), marks[holeFrom-1].String())
+	kept, err := a.findKeptBase(t.Context(), time.Hour, time.Now()) // the oldest kept point is in the hole
+	require.NoError(t, err)
+	require.Equal(t, kept.End, marks[2])
+}
+
 func TestImageMatchesAMap(t *testing.T) {
 	m, want, random := image{ctx: t.Context()}, map[string]*record{}, rand.New(rand.NewPCG(1, 2))
 	defer m.reset()

@@ -22,6 +22,7 @@ const (
 	windowBytes    = 4 << 20  // of zstd
 
 	segmentDir, segmentSuffix = "segments/", ".seg"
+	directorySegments         = 1000 // as segmentName groups them
 )
 
 var le = binary.LittleEndian

@@ -78,12 +78,11 @@ func (f *sourceFlags) findPoint(s *session, a *archive.Archive, at time.Time, no
 		return a.Latest()
 	}
 	c, err := a.FindFlush(s.ctx)
+	if err == nil && f.hasStore {
+		err = f.checkUndo(s, a, c, note)
+	}
 	if err != nil {
 		return archive.Mark{}, err
-	}
-	if n := len(c.Later); n > 0 && f.overwrites {
-		return archive.Mark{}, fmt.Errorf("the latest flush deleted much less than an earlier one, so --replace needs a choice. "+
-			"In place of --before-flush, use %s for the latest, or %s for the larger one", formatUndoFlags(c.Later[n-1]), formatUndoFlags(c.Flush))
 	}
 	note("undoing the " + describeFlush(c.Flush))
 	if emptied := c.ListEmptied(); f.hasStore && f.DB == nil && emptied != nil {
@@ -103,6 +102,26 @@ func (f *sourceFlags) findPoint(s *session, a *archive.Archive, at time.Time, no
 		note(fmt.Sprintf("%s undoes the previous flush", formatUndoFlags(*c.Earlier)))
 	}
 	return c.Before, nil
+}
+
+// checkUndo fails if undoing a flush could overwrite keys that the user does not mean.
+func (f *sourceFlags) checkUndo(s *session, a *archive.Archive, c archive.FlushChoice, note func(string)) error {
+	swapped, err := a.ListSwappedIn(s.ctx, c)
+	if err != nil {
+		return err
+	}
+	for _, db := range swapped {
+		note(fmt.Sprintf("the archive has a %s, but SWAPDB has since moved other keys to database %d", describeFlush(c.Flush), db))
+	}
+	if n := len(c.Later); n > 0 && f.overwrites {
+		return fmt.Errorf("the latest flush deleted much less than an earlier one, so --replace needs a choice. "+
+			"In place of --before-flush, use %s for the latest, or %s for the larger one. To undo both, run them in that order",
+			formatUndoFlags(c.Later[n-1]), formatUndoFlags(c.Flush))
+	} else if len(swapped) > 0 && f.overwrites {
+		return fmt.Errorf("--replace could overwrite keys that were not flushed. Swap the databases back first, "+
+			"or use %s in place of --before-flush to overwrite them", formatUndoFlags(c.Flush))
+	}
+	return nil
 }
 
 // formatUndoFlags names the time, because --before-flush may choose a larger flush.

@@ -132,6 +132,34 @@ func TestUndoingFlushdbSparesOtherDatabases(t *testing.T) {
 }
 
 //test:large
+func TestUndoingFlushdbSparesASwappedDatabase(t *testing.T) {
+	t.Parallel()
+	s := startArchivedStore(t)
+	difftest.Transcript(t, s.addr, "SET a flushed", "FLUSHDB", "SELECT 1", "SET a live", "SWAPDB 0 1")
+	s.expect(exitFailed, "SWAPDB has since moved other keys to database 0", "restore", s.dir, "--before-flush", "--replace")
+	require.Equal(t, s.db.Get(t.Context(), "a").Val(), "live")
+
+	difftest.Transcript(t, s.addr, "SWAPDB 0 1")
+	s.expect(exitOK, "1 keys restored", "restore", s.dir, "--before-flush", "--replace")
+	require.Equal(t, s.db.Get(t.Context(), "a").Val(), "flushed")
+}
+
+//test:large
+func TestAdviceUndoesTwoFlushes(t *testing.T) {
+	t.Parallel()
+	s := startArchivedStore(t)
+	difftest.Transcript(t, s.addr, "MSET a flushed b 1 c 1", "FLUSHDB", "SELECT 1", "SET balance between", "FLUSHALL")
+	_, notes, _ := dsctl(s.addr, "restore", s.dir, "--before-flush", "--replace", "--timeout", "1m")
+	advice := regexp.MustCompile(`use (.*) for the latest, or (.*) for the larger one. To undo both`).FindStringSubmatch(notes)
+	require.Equal(t, len(advice), 3)
+	for _, flags := range advice[1:] {
+		s.expect(exitOK, "keys restored", append([]string{"restore", s.dir, "--replace"}, strings.Fields(flags)...)...)
+	}
+	got := difftest.Transcript(t, s.addr, "GET a", "SELECT 1", "GET balance")
+	require.Equal(t, strings.Contains(got[0], "flushed") && strings.Contains(got[2], "between"), true)
+}
+
+//test:large
 func TestArchiveRecoversFromADamagedSegment(t *testing.T) {
 	t.Parallel()
 	s := startArchivedStore(t)

@@ -74,6 +74,23 @@ func (a *Archive) FindFlush(ctx context.Context) (c FlushChoice, err error) {
 	return FlushChoice{flushes[i], flushes[i+1 : known], earlier}, nil
 }
 
+// ListSwappedIn returns the selected databases that a flush has emptied, and that SWAPDB has since replaced
+// with one that it has spared. Undoing the flush would write among those keys.
+func (a *Archive) ListSwappedIn(ctx context.Context, c FlushChoice) (databases []kv.DB, err error) {
+	before, err := a.readHeader(ctx, c.Before.Segment)
+	if err != nil {
+		return nil, err
+	}
+	emptied, selected := c.ListEmptied(), a.Filter.Databases
+	for stored := range max(len(before.Swapped), len(a.newest.Swapped)) {
+		then, now := int(before.findVisible(stored)), int(a.newest.findVisible(stored))
+		if slices.Contains(emptied, now) && !slices.Contains(emptied, then) && (len(selected) == 0 || slices.Contains(selected, now)) {
+			databases = append(databases, kv.DB(now))
+		}
+	}
+	return databases, nil
+}
+
 // listRecentFlushes returns the flushes to compare in the order of time, and the one before them.
 func (a *Archive) listRecentFlushes(ctx context.Context) (flushes []Flush, earlier *Flush, err error) {
 	oldest, err := a.findOldest(ctx)

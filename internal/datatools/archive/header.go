@@ -125,14 +125,20 @@ func listSwapped(cut *changes.Cut) (visible []kv.DB) {
 	return visible
 }
 
+// findVisible returns the clients' number for a stored database at h.Point.
+func (h *header) findVisible(stored int) kv.DB {
+	if stored < len(h.Swapped) {
+		return h.Swapped[stored]
+	}
+	return kv.DB(stored)
+}
+
 // findFlush returns the flushes between h and a later cut, if there is a restore point before them.
 func (h *header) findFlush(cut *changes.Cut, inGap bool) *Flush {
 	f := Flush{Before: h.Point, InGap: inGap}
 	for stored, d := range cut.Databases {
-		if d.Flushed > h.Last && stored < len(h.Swapped) {
-			f.Databases = append(f.Databases, h.Swapped[stored])
-		} else if d.Flushed > h.Last {
-			f.Databases = append(f.Databases, kv.DB(stored))
+		if d.Flushed > h.Last {
+			f.Databases = append(f.Databases, h.findVisible(stored))
 		}
 	}
 	if f.Databases == nil || h.Point.Segment == 0 {

@@ -106,20 +106,32 @@ func (f *sourceFlags) findPoint(s *session, a *archive.Archive, at time.Time, no
 
 // checkUndo fails if undoing a flush could overwrite keys that the user does not mean.
 func (f *sourceFlags) checkUndo(s *session, a *archive.Archive, c archive.FlushChoice, note func(string)) error {
-	swapped, err := a.ListSwappedIn(s.ctx, c)
-	if err != nil {
-		return err
+	candidates := []archive.FlushChoice{c}
+	if n := len(c.Later); n > 0 {
+		candidates = append(candidates, archive.FlushChoice{Flush: c.Later[n-1]})
 	}
-	for _, db := range swapped {
-		note(fmt.Sprintf("the archive has a %s, but SWAPDB has since moved other keys to database %d", describeFlush(c.Flush), db))
+	for _, c := range candidates {
+		swapped, err := a.ListSwappedIn(s.ctx, c)
+		if err != nil {
+			return err
+		}
+		for _, db := range swapped {
+			note(fmt.Sprintf("the archive has a %s, but SWAPDB has since moved other keys to database %d", describeFlush(c.Flush), db))
+		}
+		if len(swapped) > 0 && f.overwrites {
+			return fmt.Errorf("--replace could overwrite keys that were not flushed. Swap the databases back first, "+
+				"or use %s in place of --before-flush to overwrite them", formatUndoFlags(c.Flush))
+		}
 	}
-	if n := len(c.Later); n > 0 && f.overwrites {
+	switch {
+	case !f.overwrites:
+	case len(candidates) > 1:
 		return fmt.Errorf("the latest flush deleted much less than an earlier one, so --replace needs a choice. "+
 			"In place of --before-flush, use %s for the latest, or %s for the larger one. To undo both, run them in that order",
-			formatUndoFlags(c.Later[n-1]), formatUndoFlags(c.Flush))
-	} else if len(swapped) > 0 && f.overwrites {
-		return fmt.Errorf("--replace could overwrite keys that were not flushed. Swap the databases back first, "+
-			"or use %s in place of --before-flush to overwrite them", formatUndoFlags(c.Flush))
+			formatUndoFlags(candidates[1].Flush), formatUndoFlags(c.Flush))
+	case a.Behind && c.Databases != nil:
+		return fmt.Errorf("the archive is behind the store, so it may lack a SWAPDB after the flush. "+
+			"If there was none, use %s in place of --before-flush", formatUndoFlags(c.Flush))
 	}
 	return nil
 }

@@ -15,6 +15,8 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/datatools/archive"
+	"github.com/distributedstorage/ds/internal/datatools/objectstore"
 	"github.com/distributedstorage/ds/internal/test/difftest"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/sampledata"
@@ -142,6 +144,19 @@ func TestUndoingFlushdbSparesASwappedDatabase(t *testing.T) {
 	difftest.Transcript(t, s.addr, "SWAPDB 0 1")
 	s.expect(exitOK, "1 keys restored", "restore", s.dir, "--before-flush", "--replace")
 	require.Equal(t, s.db.Get(t.Context(), "a").Val(), "flushed")
+
+	// An archive that is behind the store may lack a swap.
+	a, err := archive.Open(t.Context(), objectstore.NewDirectory(s.dir))
+	require.NoError(t, err)
+	c, err := a.FindFlush(t.Context())
+	require.NoError(t, err)
+	a.Behind = true
+	err = (&sourceFlags{overwrites: true}).checkUndo(&session{ctx: t.Context()}, a, c, func(string) {})
+	require.ErrorContains(t, err, "behind the store", "--db 0")
+
+	// The swap concerns only the smaller of two flushes.
+	difftest.Transcript(t, s.addr, "MSET b 1 c 1", "FLUSHALL", "SET a tiny", "FLUSHDB", "SELECT 1", "SET a live", "SWAPDB 0 1")
+	s.expect(exitFailed, "Swap the databases back first", "restore", s.dir, "--before-flush", "--replace")
 }
 
 //test:large

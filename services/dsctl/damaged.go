@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/distributedstorage/ds/client"
+	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
@@ -39,7 +40,7 @@ func (d *damagedCmd) Run(s *session) error {
 	for db, databases := 0, 1; db < databases && err == nil; db++ {
 		err = s.withClient(db, true, func(ctx context.Context, c *client.Client) (err error) {
 			if db == 0 {
-				databases, err = countDatabases(ctx, c)
+				databases, err = s.countDatabases(ctx, c)
 			}
 			if err != nil {
 				return err
@@ -56,10 +57,11 @@ func (d *damagedCmd) Run(s *session) error {
 	return cmp.Or(s.show(found, func() { printDamaged(s.out, found) }), err)
 }
 
-func countDatabases(ctx context.Context, c *client.Client) (int, error) {
+// countDatabases prefers CONFIG, because the user of a single database may not be allowed to SELECT.
+func (s *session) countDatabases(ctx context.Context, c *client.Client) (int, error) {
 	reply, err := c.Do(ctx, "config", "get", "databases")
 	if err != nil {
-		return 0, err
+		return transfer.CountDatabases(ctx, s.address())
 	}
 	if pair, _ := reply.([]any); len(pair) == 2 {
 		reply = pair[1]

@@ -65,6 +65,24 @@ func TestDevRestrictsAccess(t *testing.T) {
 	}, append([]string{"--config", file, "--password", "a"}, smallStore...)...)
 }
 
+func TestRecoveryNeedsNoConfigCommand(t *testing.T) {
+	file := require.WriteTempFile(t, "maxmemory 1mb\ndatabases 2\nrename-command CONFIG \"\"\n")
+	small := require.WriteTempFile(t, `{"db":1,"key":"k","value":"v"}`)
+	large := require.WriteTempFile(t, `{"db":1,"key":"k","value":"`+strings.Repeat("x", 2<<20)+`"}`)
+	dev(t, t.TempDir(), func(addr string) {
+		expect := func(status int, text string, args ...string) {
+			t.Helper()
+			if out, notes, got := dsctl(addr, append(args, "--timeout", "1m")...); got != status || !strings.Contains(out+notes, text) {
+				t.Errorf("%v: status %d: %s%s", args, got, out, notes)
+			}
+		}
+		expect(exitFailed, "maxmemory is 1048576", "restore", large)
+		expect(exitOK, "1 keys restored", "restore", small)
+		expectCLI(t, "-u redis://"+addr+"/1 get k", "v\n")
+		expect(exitOK, "[]", "damaged", "--json")
+	}, append([]string{"--config", file}, smallStore...)...)
+}
+
 func TestDevImportsADumpOnce(t *testing.T) {
 	dir := t.TempDir()
 	dump, log := filepath.Join(dir, "dump.rdb"), filepath.Join(dir, "appendonly.aof")

@@ -76,6 +76,16 @@ func hasErrorPrefix(err error, prefix string) bool {
 // noSuchDatabase is the reply to SELECT beyond the last database.
 const noSuchDatabase = "ERR DB index is out of range"
 
+// CountDatabases returns the number of a store's databases. It needs no CONFIG command.
+func CountDatabases(ctx context.Context, a Address) (int, error) {
+	c, err := dial(ctx, a)
+	if err != nil {
+		return 0, err
+	}
+	defer c.Close()
+	return countDatabases(c)
+}
+
 // countDatabases fails unless the user may select every database.
 func countDatabases(c *respclient.Conn) (int, error) {
 	n, refusal, err := c.CountDatabases()

@@ -102,14 +102,11 @@ func (r *restoration) checkLimits(ctx context.Context, c *respclient.Conn) error
 	} else if err != nil {
 		return err
 	}
-	settings, err := c.Call("CONFIG", "GET", "proto-max-bulk-len", "maxmemory", "maxmemory-policy")
+	settings, err := r.readSettings(c)
 	if err != nil {
 		return err
 	}
-	maxValue, err := strconv.ParseInt(settings.Field("proto-max-bulk-len").Text, 10, 64)
-	if err != nil {
-		maxValue = math.MaxInt64
-	}
+	maxValue := cmp.Or(settings.maxValue, math.MaxInt64)
 	if err := r.checkSizes(c, maxValue); err != nil {
 		return err
 	}
@@ -121,11 +118,31 @@ func (r *restoration) checkLimits(ctx context.Context, c *respclient.Conn) error
 	if err := r.checkExisting(ctx, c); err != nil {
 		return err
 	}
-	r.memory.limit, _ = strconv.ParseInt(settings.Field("maxmemory").Text, 10, 64)
-	if r.memory.limit == 0 {
+	if r.memory.limit = settings.maxMemory; r.memory.limit == 0 {
 		return nil
 	}
-	return r.checkMemory(ctx, c, settings.Field("maxmemory-policy").Text)
+	return r.checkMemory(ctx, c, settings.policy)
+}
+
+// storeSettings has the settings that limit a restore. An unknown one is zero.
+type storeSettings struct {
+	maxValue, maxMemory int64
+	policy              string
+}
+
+// readSettings uses INFO if CONFIG is renamed or disabled, as in many a hardened redis.conf.
+func (r *restoration) readSettings(c *respclient.Conn) (storeSettings, error) {
+	reply, err := c.Call("CONFIG", "GET", "proto-max-bulk-len", "maxmemory", "maxmemory-policy")
+	if hasErrorPrefix(err, "ERR unknown command") {
+		r.Note("the store has no CONFIG command, so the sizes of values are not checked in advance")
+		info, err := c.ReadInfo("memory")
+		return storeSettings{maxMemory: info.Int("maxmemory"), policy: info["maxmemory_policy"]}, err
+	}
+	return storeSettings{
+		maxValue:  respclient.ToInt(reply.Field("proto-max-bulk-len").Text),
+		maxMemory: respclient.ToInt(reply.Field("maxmemory").Text),
+		policy:    reply.Field("maxmemory-policy").Text,
+	}, err
 }
 
 // checkSizes fails if a key, string or member is too long. Keys and strings may exceed the store's settings,

@@ -62,11 +62,7 @@ func (k *keysCmd) Run(s *session) error {
 func describeDivergence(list []client.Server) string {
 	var reasons []string
 	for i := range list {
-		switch s := &list[i]; {
-		case s.State == client.InSync || s.Spare:
-		case s.State == client.Behind && s.Full:
-			reasons = append(reasons, fmt.Sprintf("server %d is too full to catch up", s.Number))
-		default:
+		if s := &list[i]; s.State != client.InSync && !s.Spare {
 			reasons = append(reasons, describeBlocker(s, false))
 		}
 	}

@@ -95,6 +95,8 @@ func describeBlocker(s *client.Server, itself bool) string {
 		return "some of its keys have no other replica"
 	case s.State == client.Away:
 		return fmt.Sprintf("server %d is down", s.Number)
+	case s.State == client.Behind && s.Full:
+		return fmt.Sprintf("server %d is too full to catch up", s.Number)
 	case s.Slow:
 		return fmt.Sprintf("server %d is slow", s.Number)
 	case s.State == client.Behind:

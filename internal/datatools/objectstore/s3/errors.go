@@ -41,7 +41,7 @@ func classify(err error) error {
 	case errors.Is(err, errNotS3):
 		return errNotS3
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return fmt.Errorf("the S3 server's certificate is not trusted: --s3-cacert names a private CA (%v)", err)
+		return fmt.Errorf("the S3 server's certificate is not trusted: --s3-cacert or DS_S3_CACERT names a private CA (%v)", err)
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return errors.New("the S3 server does not use TLS: begin --s3-endpoint with http://")
 	case errors.Is(err, os.ErrDeadlineExceeded):

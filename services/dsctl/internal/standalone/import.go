@@ -126,7 +126,7 @@ func checkAppendOnlyFiles(s *config.Standalone) error {
 	if i < 0 {
 		return nil
 	}
-	return fmt.Errorf("%s may have writes that %s lacks, and the store imports only the dump. Nothing was changed.\n"+
+	return fmt.Errorf("%s may have writes that %s lacks, and the store imports only the dump. No data was changed.\n"+
 		"  To keep the data: start Redis on this directory again, stop its clients, wait a second, run \"redis-cli save\", "+
 		"and then start the store.\n  If you have done that, or the data is not needed: move the append-only files out of %s",
 		files[i], s.Redis.Dump, s.Data)

@@ -21,7 +21,8 @@ import (
 const maxIdleKiB = 64 << 10
 
 // TestReplaceRedisImage changes the images of five Redis services. Each must become healthy, enforce its
-// password, and have its data after it is killed and created anew. Then one moves to separate servers.
+// password, and have its data after it is killed and created anew. Then one moves to separate servers, and
+// back to Redis.
 func TestReplaceRedisImage(t *testing.T) {
 	parallelDockerTest(t)
 	r := replaceImages(t)
@@ -51,6 +52,12 @@ func TestReplaceRedisImage(t *testing.T) {
 	if got := separate.client.MGet(t.Context(), "key", "imported"); fmt.Sprint(got.Val()) != "[directory redis]" {
 		t.Errorf("after the move: %v", got)
 	}
+
+	r.shell("docker exec -u 999 -e DS_PASSWORD=secret " + r.container("directory") + " dsctl backup --force /data/dump.rdb")
+	r.shell("docker cp " + r.container("directory") + ":/data/dump.rdb .")
+	require.Equal(t, r.shell("redis-cli -s "+difftest.StartRedis(t, "--dir", r.dir)+" get key"), "directory")
+	r.shell("docker run --rm -v " + r.Project + "_archive:/archive ds:local dsctl export /archive --rdb - > dump.rdb")
+	require.Equal(t, r.shell("redis-cli -s "+difftest.StartRedis(t, "--dir", r.dir)+" get key"), "flags")
 }
 
 // replaced is the project of testdata/replace.

@@ -69,7 +69,7 @@ func (f *sourceFlags) findPoint(s *session, a *archive.Archive, at time.Time, no
 		return a.FindAt(s.ctx, at)
 	} else if !f.BeforeFlush {
 		if t, _ := a.ReadTimeline(s.ctx, 1); len(t.Flushes) > 0 && t.Newest.Time().Sub(t.Flushes[0].Before.Time()) < 24*time.Hour {
-			note(fmt.Sprintf("the archive has a %s: %s undoes that", describeFlush(t.Flushes[0]), formatUndoFlags(t.Flushes[0])))
+			note(fmt.Sprintf("the archive has a %s: %s undoes that, but lacks all later writes", describeFlush(t.Flushes[0]), formatUndoFlags(t.Flushes[0])))
 		}
 		restarts := a.ListRestarts(s.ctx)
 		for _, m := range restarts[:min(len(restarts), 3)] {

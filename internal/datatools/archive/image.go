@@ -19,6 +19,7 @@ const (
 // copy of the data is left behind however the process ends.
 type image struct {
 	ctx    context.Context
+	dir    string // of the files; "" is the temporary directory
 	recent batch
 	files  []*sortedFile // by descending level
 }
@@ -51,7 +52,7 @@ func (m *image) spill() error {
 }
 
 func (m *image) addFile(records cursor) error {
-	f, err := writeSortedFile(records, 0)
+	f, err := writeSortedFile(m.dir, records, 0)
 	if err != nil {
 		return err
 	}
@@ -74,7 +75,7 @@ func (m *image) compact(keep func(*record) bool) error {
 
 func (m *image) mergeFiles(from int, keep func(*record) bool) error {
 	next := mergeCursors(seekAll(m.files[from:], 0, nil))
-	merged, err := writeSortedFile(func() (*record, error) {
+	merged, err := writeSortedFile(m.dir, func() (*record, error) {
 		for m.ctx.Err() == nil {
 			if r, err := next(); r == nil || keep(r) {
 				return r, err

@@ -37,8 +37,8 @@ type indexEntry struct {
 // cursor returns records in the order of their keys, and then nil. A record is valid until the next call.
 type cursor func() (*record, error)
 
-func writeSortedFile(next cursor, level int) (*sortedFile, error) {
-	file, err := scratch.New("")
+func writeSortedFile(dir string, next cursor, level int) (*sortedFile, error) {
+	file, err := scratch.New(dir)
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"github.com/distributedstorage/ds/internal/datatools/archive"
 	"github.com/distributedstorage/ds/internal/datatools/objectstore"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
-	"github.com/distributedstorage/ds/internal/ops/health"
 	bytesize "github.com/distributedstorage/ds/internal/sys/size"
 )
 
@@ -94,106 +92,6 @@ func runWithTemporarySpool(s *session, cfg archive.Config) (err error) {
 	defer os.RemoveAll(cfg.Spool)
 	cfg.Note("the spool is temporary, and is removed at the end: choose a lasting one with --spool")
 	return archive.Run(s.ctx, cfg)
-}
-
-type archiveListCmd struct {
-	archiveLocation
-	Limit int `default:"100" help:"Show at most this many of the latest periods, and as many flushes."`
-}
-
-// Run shows an archive's timeline.
-func (l *archiveListCmd) Run(s *session) error {
-	if l.Limit < 1 {
-		return errors.New("--limit must be at least 1")
-	}
-	a, err := l.openArchive(s)
-	if err != nil {
-		return err
-	}
-	t, err := a.ReadTimeline(s.ctx, l.Limit)
-	if err != nil && len(t.Periods) == 0 {
-		return err
-	}
-	return cmp.Or(s.show(t, func() { printTimeline(s.out, t) }), err)
-}
-
-func printTimeline(out io.Writer, t archive.Timeline) {
-	if len(t.Periods) == 0 {
-		fmt.Fprintln(out, "no restore point yet: the first base is not complete")
-		return
-	}
-	if t.Truncated {
-		fmt.Fprintf(out, "earlier periods or flushes are left out (--limit); the oldest restore point is %s\n", t.Oldest)
-	}
-	flushes := t.Flushes
-	for i, p := range t.Periods {
-		if i > 0 {
-			fmt.Fprintf(out, "gap of %s\n", p.From.Time().Sub(t.Periods[i-1].To.Time()))
-		}
-		fmt.Fprintf(out, "restorable from %s to %s\n", p.From, p.To)
-		for ; len(flushes) > 0 && flushes[0].Before.Segment <= p.To.Segment; flushes = flushes[1:] {
-			fmt.Fprintln(out, "  "+describeFlush(flushes[0]))
-		}
-	}
-	fmt.Fprintf(out, "%s segments; the newest restore point is %s old\n", health.Grouped(t.Segments), formatAge(t.Newest))
-	if t.Base {
-		fmt.Fprintln(out, "a new base has begun, and is not complete yet")
-	}
-}
-
-type archiveVerifyCmd struct {
-	archiveLocation
-	Since string `placeholder:"TIME" help:"Check only the restore points since this time, such as --since=-1d. --since=-0s checks the newest."`
-}
-
-// Run verifies an archive.
-func (c *archiveVerifyCmd) Run(s *session) error {
-	began := time.Now()
-	since, err := parseMoment("--since", c.Since, began)
-	if err != nil {
-		return err
-	}
-	bar := newPhasedProgress(s.notes)
-	var v archive.Verified
-	a, err := c.openArchive(s)
-	if err == nil {
-		a.Progress = bar.showSegments
-		v, err = a.Verify(s.ctx, since)
-	}
-	switch bar.end(); {
-	case archive.IsDefect(err) && !errors.Is(err, archive.ErrTooNew):
-		err = fmt.Errorf("%w\n  the points from there to the next base can't be restored\n  %s", err, adviseOnDefect(s, a, v.To))
-		fallthrough
-	case errors.Is(err, archive.ErrNoPoint):
-		bar.note(err.Error())
-		s.status = exitNo
-		return nil
-	case err != nil:
-		return err
-	}
-	for _, key := range v.Damaged {
-		bar.note(fmt.Sprintf("at %s, %v", v.DamagedAt, key))
-		s.status = exitNo
-	}
-	if time.Since(v.To.Time()) > time.Minute+time.Since(began) {
-		bar.note(fmt.Sprintf("the newest restore point is %s old, so nothing seems to be archived here now", formatAge(v.To)))
-	}
-	return s.show(v, func() {
-		fmt.Fprintf(s.out, "the segments of %s restore points from %s to %s are intact. The newest has %s keys and %d function libraries.\n",
-			health.Grouped(v.Points), v.From, v.To, health.Grouped(v.Keys), v.Libraries)
-	})
-}
-
-// adviseOnDefect verifies the newest base, if that is later than the last intact point. a may be nil.
-func adviseOnDefect(s *session, a *archive.Archive, intact archive.Mark) string {
-	if a == nil || !a.IsContinuable() {
-		return "an archiver that starts can't continue after a damaged last segment: archive to a new prefix or directory"
-	} else if a.LatestBase().Segment > intact.Segment {
-		if v, err := a.Verify(s.ctx, a.LatestBase().Time()); err == nil {
-			return fmt.Sprintf("the segments of the newest points are intact, so no new base is needed: --since %s checks only those", v.From)
-		}
-	}
-	return "to take a base now, run dsctl archive stop and restart the leading router, or start your own archiver with --new-base"
 }
 
 type archiveStopCmd struct{}

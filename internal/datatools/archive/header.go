@@ -50,6 +50,9 @@ type header struct {
 	Flush     *Flush `json:"flush,omitempty"`      // since the previous segment
 	LastFlush int64  `json:"last_flush,omitempty"` // the latest earlier segment that has a Flush
 
+	Deletions deletionWatch `json:"deletions,omitzero"`
+	LastStep  int64         `json:"last_step,omitempty"` // the latest segment after which the clock stepped back
+
 	Base     base  `json:"base,omitzero"`       // the latest complete one
 	NextBase base  `json:"next_base,omitzero"`  // the one in progress
 	LogBytes int64 `json:"log_bytes,omitempty"` // cost of the segments after Base
@@ -96,6 +99,11 @@ func (h *header) follow(cut *changes.Cut, bodyBytes int64) *header {
 	if n.At <= h.At && h.At-n.At < maxNudgeMillis {
 		n.At = h.At + 1
 	}
+	n.LastStep = h.LastStep
+	if n.At < h.At {
+		n.LastStep = h.Segment
+	}
+	n.Deletions = h.watchDeletions(cut, n.Mark)
 	if n.NextBase.First != 0 {
 		n.NextBase.Bytes += bodyBytes + requestBytes
 	}

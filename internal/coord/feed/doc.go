@@ -1,10 +1,13 @@
-// Package feed implements the change feed, from which a client builds a continuous backup. Package changes
-// has its format.
+// Package feed implements the change feed, from which a client builds a continuous backup or a dump. Package
+// changes has its format.
 //
 // Each new record is copied to a bounded backlog in memory when it gets its version (backlog.go). A cut is
 // appended once a second. Any trouble closes the feed. The reader then opens it again at the position of its
 // last cut (position.go), and a catch-up scan adds the records that it has missed (scan.go). A hold on
 // tombstone GC lets that scan see deletions (hold.go). A base is the same scan for all versions.
+//
+// A dump is a stream of its own with one base and one cut (dump.go). It ends with its connection, so it
+// writes nothing to the journal.
 //
 // These rules make each complete cut a state that a crash could have left:
 //

@@ -10,12 +10,17 @@ import (
 //	DS SNAPSHOT TAKE key            nil, or the snapshot's ID, the type, the number of members and PEXPIRETIME
 //	DS SNAPSHOT READ id from count  up to count members, as a flat array
 //	DS SNAPSHOT DROP id
+//	DS SNAPSHOT ALL …               all keys: see snapshotAll
 //
 // A hash with expiring fields has the type "hash-with-expiry", and each field's HPEXPIRETIME after its value.
 func (h *dsHandler) snapshot(c *call) {
 	action, args := c.argv[2], c.argv[3:]
 	if command.EqualFold(action, "take") && len(args) == 1 {
 		c.submit(step.OpCommand, args[0]).Cmd = command.TakeSnapshot
+		return
+	}
+	if command.EqualFold(action, "all") {
+		snapshotAll(c, args)
 		return
 	}
 	op := step.OpDropSnapshot

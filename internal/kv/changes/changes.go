@@ -18,6 +18,7 @@ const (
 	CodeBusy    = "FEEDBUSY"    // another connection reads it
 	CodeForeign = "FEEDFOREIGN" // the position is that of another store, or of a later state of its volumes
 	CodeStopped = "FEEDSTOPPED" // a client has sent DS FEED STOP
+	CodeNoDump  = "FEEDNODUMP"  // the feed can't provide this dump, but the keys may be readable one by one
 )
 
 // Flags describe a cut.

@@ -283,6 +283,7 @@ var DirectedBugs = []Info{
 	{"CutPassesJournal", ruleCutDurable, "a cut does not wait for the journal", 0},
 	{"ScanStartsEarly", ruleScanStart, "a scan does not wait for the writes in flight", 0},
 	{"HoldEndsUnsynced", ruleHold, "tombstone GC uses a weaker hold before it is synced", 0},
+	{"DumpWithoutHold", ruleHold, "tombstones are collected while a dump's backlog is full", 0},
 	{"HoldRenewedByStart", ruleHoldEnds, "each start of a router renews the hold", 0},
 	{"HoldFillsServer", ruleHoldEnds, "a nearly full server does not shorten the hold", 0},
 	{"SuspectReadNotFed", ruleFeedSuspects, "a suspect version that a client reads does not reach the feed", 0},

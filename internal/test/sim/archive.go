@@ -10,8 +10,8 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/changes"
 )
 
-// FeedConn is the connection of World.Feed. Router.OnReply does not get its replies.
-const FeedConn step.ConnID = math.MaxUint32
+// FeedConn and DumpConn are the connections of World.Feed. Router.OnReply does not get their replies.
+const FeedConn, DumpConn step.ConnID = math.MaxUint32, math.MaxUint32 - 1
 
 // FeedClient reads the change feed. It adds its requests to the steps that a core takes anyway, so it can act
 // in the middle of any scenario.
@@ -23,6 +23,13 @@ type FeedClient interface {
 // FeedRequest returns an action of DS FEED.
 func FeedRequest(action int64, position []byte) step.Input {
 	return step.Input{Kind: step.InRequest, Op: step.OpFeed, Conn: FeedConn, Args: command.Args{N: action, Value: position}}
+}
+
+// DumpRequest returns an action of DS SNAPSHOT ALL.
+func DumpRequest(action int64) step.Input {
+	in := FeedRequest(action, nil)
+	in.Conn = DumpConn
+	return in
 }
 
 // Archive is what a reader of the change feed has stored.

@@ -34,6 +34,10 @@ var feedChecks = []ruleCheck{
 	{"the loss of relaxed writes forces a base", withFeed(loseRelaxedWrite, neverSync), []planted.Bug{"RelaxedCutUnrecorded"}},
 	{"a full backlog closes the feed", withFeed(overflowBacklog, smallBacklog), []planted.Bug{"BacklogUnbounded"}},
 	{"a scan leaves room for clients", withFeed(writeDuringScan, fewOperations), []planted.Bug{"ScanTakesAllRequests"}},
+	{"a reader can suspend a base", withFeed(suspendBase), nil},
+	{"a dump catches up after an overflow", withFeed(overflowDump, smallBacklog), []planted.Bug{"DumpWithoutHold"}},
+	{"an abandoned dump ends", withFeed(abandonDump, smallBacklog, shortHold), nil},
+	{"a dump adds nothing to the archive", withFeed(dumpBesideArchive), nil},
 }
 
 func shortHold(c *step.Config)     { c.HoldMillis = 5000 }

@@ -256,7 +256,7 @@ func (r *Router) applyEffects() {
 			body = rp.Value
 			r.queue = append(r.queue, step.Input{Kind: step.InFreed, Args: command.Args{N: int64(len(body))}})
 		}
-		if r.OnReply != nil && rp.Conn != FeedConn {
+		if r.OnReply != nil && rp.Conn != FeedConn && rp.Conn != DumpConn {
 			r.OnReply(rp, body)
 		}
 	}

@@ -138,6 +138,7 @@ const (
 	stateAllLocked
 	stateFeedPoint
 	stateFeedPages
+	stateFeedDump
 	stateFeedCaughtUp
 	stateFeedBaseResumed
 	stateFeedRebased
@@ -270,6 +271,7 @@ var StateNames = [states]string{
 	stateScriptListed:        "a script or transaction listed the keys of a database",
 	stateAllLocked:           "a script or transaction locked all databases",
 	stateFeedPoint:           "feed: a restore point with changes was checked",
+	stateFeedDump:            "feed: a dump was complete",
 	stateFeedPages:           "feed: a restore point had a collection with pages",
 	stateFeedCaughtUp:        "feed: a stream began with a catch-up",
 	stateFeedBaseResumed:     "feed: an interrupted base continued",

@@ -37,6 +37,7 @@ func (p *Params) describeFeed() string {
 // loses its latest segments, and asks for bases. It reads from deposed leaders too.
 type feedReader struct {
 	*feedChecker
+	dumps                 dumpReader
 	rng                   *rand.Rand
 	readOneIn, faultOneIn int // steps of a core
 
@@ -61,6 +62,7 @@ func (r *run) addFeedReader() {
 		feedChecker: &feedChecker{feedOracle: o, pages: r.pages.pageTracker},
 		rng:         rng, readOneIn: pick(rng, 1, 1, 3, 10), faultOneIn: pick(rng, 30, 100, 400), idleSteps: pick(rng, 0, 0, 500),
 	}
+	r.feed.dumps = dumpReader{feedChecker: &feedChecker{feedOracle: o, pages: r.pages.pageTracker}, rng: r.p.stream(0xfee2)}
 	onWrite := r.w.OnWrite
 	r.w.Feed, r.w.Config.NeverWritten, r.w.OnWrite = r.feed, o.neverWritten, func(w *replica.Write) {
 		onWrite(w)
@@ -70,6 +72,7 @@ func (r *run) addFeedReader() {
 
 // AppendRequest implements sim.FeedClient.
 func (fr *feedReader) AppendRequest(rt *sim.Router, batch []step.Input) []step.Input {
+	batch = fr.dumps.appendRequest(rt, batch)
 	if fr.idleSteps--; !fr.healing && (fr.idleSteps > 0 || fr.rng.IntN(fr.readOneIn) > 0) {
 		return batch
 	}
@@ -128,6 +131,8 @@ func (fr *feedReader) OnEffects(rt *sim.Router, e *step.Effects) {
 	fr.observeStep(rt, e)
 	for i := range e.Replies {
 		switch rp := &e.Replies[i]; {
+		case rp.Conn == sim.DumpConn:
+			fr.dumps.handleReply(rp, e.Bytes[rp.Bytes.From:rp.Bytes.To])
 		case rp.Conn != sim.FeedConn:
 		case rp.Code == command.Error:
 			fr.handleError(rt, rp.Text)

@@ -5,62 +5,90 @@ import (
 	"context"
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/datatools/scratch"
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
 const (
 	// fanIn is the number of files of one level that are merged into one.
 	fanIn = 16
+	// All files are merged when the later ones exceed 1/slackShare of the first, and minSlackBytes. That bounds
+	// the space of replaced records. The price is that a growing image is written slackShare+1 times.
+	slackShare, minSlackBytes = 4, 1 << 20
 	// maxUnsorted is the number of records in memory above which a scan first writes them to a file.
 	maxUnsorted = 8192
 )
 
-// image holds the newest record of each key, as a log-structured merge tree. Its files are unlinked, so no
-// copy of the data is left behind however the process ends.
+// image holds the newest record of each key, as a log-structured merge tree. Its files are compressed, and
+// need about a quarter more space than those records did at their largest. They are unlinked, so no copy of
+// the data is left behind however the process ends. After an error, an image can only be reset.
 type image struct {
-	ctx    context.Context
-	dir    string // of the files; "" is the temporary directory
+	ctx context.Context
+	dir string // of the files; "" is the temporary directory
+	// retains, unless nil, selects the records that stay when add merges all files.
+	retains func(*record) bool
+
 	recent batch
+	pool   *scratch.Pool // nil until there is a file
 	files  []*sortedFile // by descending level
 }
 
 func (m *image) reset() {
 	m.recent.reset()
-	m.dropFiles(0)
-}
-
-func (m *image) dropFiles(from int) {
-	for _, f := range m.files[from:] {
-		_ = f.file.Close()
+	if m.pool != nil {
+		m.pool.Close()
 	}
-	m.files = slices.Delete(m.files, from, len(m.files))
+	m.pool, m.files = nil, nil
 }
 
 func (m *image) add(r *record) error {
 	if r.stream != nil {
-		return m.addFile(sortRecords([]*record{r}))
+		if err := m.spill(r); err != nil {
+			return err
+		}
+		return r.skipValue() // unread if the key has a newer record
 	}
-	if m.recent.add(r); m.recent.bytes > batchBytes {
+	m.recent.add(r)
+	if m.recent.bytes > readBudget().batchBytes {
 		return m.spill()
 	}
 	return nil
 }
 
-func (m *image) spill() error {
-	defer m.recent.reset()
-	return m.addFile(sortRecords(m.recent.records))
-}
-
-func (m *image) addFile(records cursor) error {
-	f, err := writeSortedFile(m.dir, records, 0)
+// spill writes the records in memory and further ones to a file, and merges files if that is due.
+func (m *image) spill(further ...*record) (err error) {
+	if m.pool == nil {
+		m.pool, err = scratch.NewPool(m.dir)
+		if err != nil {
+			return err
+		}
+	}
+	f, err := writeSortedFile(m.pool, mergePair(sortRecords(m.recent.records), sortRecords(further)), 0)
 	if err != nil {
 		return err
 	}
+	m.recent.reset()
 	m.files = append(m.files, f)
-	for n := len(m.files); err == nil && n >= fanIn && m.files[n-fanIn].level == m.files[n-1].level; n = len(m.files) {
-		err = m.mergeFiles(n-fanIn, func(*record) bool { return true })
+	if m.exceedsSlack() {
+		return m.mergeFiles(0, m.retains)
+	}
+	for err == nil && m.hasFullLevel() {
+		err = m.mergeFiles(len(m.files)-fanIn, nil)
 	}
 	return err
+}
+
+func (m *image) exceedsSlack() bool {
+	var later int64
+	for _, f := range m.files[1:] {
+		later += f.file.DiskBytes()
+	}
+	return later > max(minSlackBytes, m.files[0].file.DiskBytes()/slackShare)
+}
+
+func (m *image) hasFullLevel() bool {
+	n := len(m.files)
+	return n >= fanIn && m.files[n-fanIn].level == m.files[n-1].level
 }
 
 // compact leaves one file, with the records that keep selects. An image without files stays in memory.
@@ -70,24 +98,35 @@ func (m *image) compact(keep func(*record) bool) error {
 	} else if err := m.spill(); err != nil {
 		return err
 	}
+	m.recent = batch{} // frees its memory
 	return m.mergeFiles(0, keep)
 }
 
+// mergeFiles replaces the files from an index on with one. It has the records that keep selects; nil selects
+// all.
 func (m *image) mergeFiles(from int, keep func(*record) bool) error {
-	next := mergeCursors(seekAll(m.files[from:], 0, nil))
-	merged, err := writeSortedFile(m.dir, func() (*record, error) {
+	var cursors []cursor
+	for _, f := range m.files[from:] {
+		cursors = append(cursors, f.drain())
+	}
+	next := mergePair(cursors[0], mergeCursors(cursors[1:])) // the first file may have most of the records
+	merged, err := writeSortedFile(m.pool, func() (*record, error) {
 		for m.ctx.Err() == nil {
-			if r, err := next(); r == nil || keep(r) {
+			r, err := next()
+			if r == nil || keep == nil || keep(r) {
 				return r, err
 			}
 		}
 		return nil, m.ctx.Err()
 	}, m.files[from].level+1)
-	if err == nil {
-		m.dropFiles(from)
-		m.files = append(m.files, merged)
+	if err != nil {
+		return err
 	}
-	return err
+	for _, f := range m.files[from:] {
+		f.file.Close()
+	}
+	m.files = slices.Replace(m.files, from, len(m.files), merged)
+	return nil
 }
 
 // find returns a key's record, or nil. It is valid until the next call.
@@ -142,32 +181,39 @@ func sortRecords(records []*record) cursor {
 
 // mergeCursors returns the newest record of each key.
 func mergeCursors(cursors []cursor) cursor {
-	heads, used := make([]*record, len(cursors)), make([]int, len(cursors))
-	for i := range used {
-		used[i] = i
+	switch len(cursors) {
+	case 0:
+		return sortRecords(nil)
+	case 1:
+		return cursors[0]
 	}
-	return func() (best *record, err error) {
-		for _, i := range used {
-			if heads[i], err = cursors[i](); err != nil {
-				return nil, err
-			}
+	half := len(cursors) / 2
+	return mergePair(mergeCursors(cursors[:half]), mergeCursors(cursors[half:]))
+}
+
+func mergePair(left, right cursor) cursor {
+	var l, r *record
+	order := 0 // of the keys of l and r; the lower one has been returned
+	return func() (_ *record, err error) {
+		if order <= 0 {
+			l, err = left()
 		}
-		used = used[:0]
-		for i, r := range heads {
-			order := -1
-			if r == nil {
-				continue
-			} else if best != nil {
-				order = r.compareKey(best.DB, best.Key)
-			}
-			if order < 0 {
-				best, used = r, append(used[:0], i)
-			} else if order == 0 {
-				if used = append(used, i); r.replaces(best) {
-					best = r
-				}
-			}
+		if order >= 0 && err == nil {
+			r, err = right()
 		}
-		return best, nil
+		switch {
+		case err != nil:
+			return nil, err
+		case r == nil:
+			order = -1
+		case l == nil:
+			order = 1
+		default:
+			order = l.compareKey(r.DB, r.Key)
+		}
+		if order > 0 || order == 0 && r.replaces(l) {
+			return r, nil
+		}
+		return l, nil
 	}
 }

@@ -17,10 +17,7 @@ import (
 
 // This file turns the records of a Point into keys.
 
-const (
-	pageCacheBytes = 8 << 20
-	lastDatabase   = kv.Anchors - 1
-)
+const lastDatabase = kv.Anchors - 1
 
 // DamagedKey is the error for a key of which the archive has no intact copy, as happens if the store had
 // none.
@@ -177,7 +174,7 @@ func (p *Point) openCollection(r *record, key *dump.Record, env command.Env) err
 func (p *Point) readTree(db kv.DB, key []byte, read func()) error {
 	if p.trees == nil {
 		cfg := tree.DefaultConfig()
-		cfg.CacheBytes = pageCacheBytes
+		cfg.CacheBytes = readBudget().pageCacheBytes
 		p.trees = &tree.Reader{Cache: tree.NewCache(cfg, nil), Host: &pageSource{image: &p.image}}
 	}
 	source := p.trees.Host.(*pageSource)

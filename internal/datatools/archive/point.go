@@ -25,11 +25,13 @@ type Point struct {
 	// Shift is added to the expiry of every key and hash field.
 	Shift time.Duration
 
-	ctx       context.Context
-	archive   *Archive
-	header    *header // of the last segment in the image, or nil
-	first     int64   // the first one
-	image     image
+	ctx     context.Context
+	archive *Archive
+	header  *header // of the last segment in the image, or nil
+	first   int64   // the first one
+	image   image
+	// admit, unless nil, selects the records that segments add to the image. It may change them.
+	admit     func(*record) (bool, error)
 	cut       changes.Cut // without the libraries
 	libraries [][]byte
 
@@ -57,20 +59,6 @@ func (p *Point) String() string { return fmt.Sprintf("%s at %s", p.archive.store
 
 // Base returns the first segment of the point's base.
 func (p *Point) Base() int64 { return p.first }
-
-// Load downloads and verifies all that a restore point needs. The result does not access the archive again.
-func (a *Archive) Load(ctx context.Context, m Mark) (*Point, error) {
-	p := a.newPoint(ctx)
-	err := p.moveTo(m.Segment)
-	if err == nil {
-		err = p.image.compact(func(r *record) bool { return p.cut.Shows(r.DB, r.Head) })
-	}
-	if err != nil {
-		_ = p.Close()
-		return nil, err
-	}
-	return p, nil
-}
 
 // Walk visits every restore point in order, beginning with the last one up to since, or else the oldest. The
 // point is valid until visit returns. Walk reads each segment once, and those of a later base twice.
@@ -156,18 +144,12 @@ func (p *Point) apply(d *download) error {
 	if p.header != nil && !d.continues(p.header) {
 		return fmt.Errorf("%w: it does not continue segment %d, so one of them is from another archive", ErrMisplaced, p.Segment)
 	}
-	if err := p.decoder.Reset(d.body); err != nil {
+	t, err := p.readBody(d)
+	if err := d.verifyBody(); err != nil {
 		return err
 	}
-	p.in.Reset(p.decoder)
-	if err := p.addRecords(); errors.Is(err, errChecksum) || err == io.EOF || err == io.ErrUnexpectedEOF {
-		return fmt.Errorf("%w: %v", ErrDamaged, err)
-	} else if err != nil {
+	if err != nil {
 		return err
-	}
-	var t trailer
-	if json.NewDecoder(io.LimitReader(p.in, maxTrailerBytes)).Decode(&t) != nil || len(t.Flushed) != len(t.Visible) {
-		return errMalformed
 	}
 	p.Mark, p.header, p.trees, p.damaged = d.Mark, d.header, nil, nil
 	p.cut = changes.Cut{Time: d.Clock, WallOffset: d.WallOffset}
@@ -178,6 +160,38 @@ func (p *Point) apply(d *download) error {
 		p.libraries = t.Libraries
 	}
 	return nil
+}
+
+func (p *Point) readBody(d *download) (t trailer, err error) {
+	if err := p.decoder.Reset(d.body); err != nil {
+		return t, err
+	}
+	p.in.Reset(p.decoder)
+	err = p.addRecords()
+	if errors.Is(err, errChecksum) || err == io.EOF || err == io.ErrUnexpectedEOF {
+		return t, fmt.Errorf("%w: %v", ErrDamaged, err)
+	} else if err != nil {
+		return t, err
+	}
+	err = json.NewDecoder(io.LimitReader(p.in, maxTrailerBytes)).Decode(&t)
+	if err != nil || len(t.Flushed) != len(t.Visible) {
+		return t, errMalformed
+	}
+	return t, nil
+}
+
+func (p *Point) addRecord(r *record) error {
+	if p.admit == nil {
+		return p.image.add(r)
+	}
+	admitted, err := p.admit(r)
+	if err != nil {
+		return err
+	}
+	if !admitted {
+		return r.skipValue()
+	}
+	return p.image.add(r)
 }
 
 // addRecords reads a body up to its trailer.
@@ -194,7 +208,7 @@ func (p *Point) addRecords() error {
 			return err
 		} else if err := r.readValue(p.in); err != nil {
 			return err
-		} else if err := p.image.add(&r); err != nil {
+		} else if err := p.addRecord(&r); err != nil {
 			return err
 		}
 	}

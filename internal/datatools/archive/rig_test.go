@@ -54,13 +54,13 @@ func (m *memoryStore) Create(_ context.Context, name string, body objectstore.Bo
 	return err
 }
 
-func (m *memoryStore) Read(_ context.Context, name string, _, _ int64) (io.ReadCloser, error) {
+func (m *memoryStore) Read(_ context.Context, name string, offset, _ int64) (io.ReadCloser, error) {
 	if err := m.begin(); err != nil {
 		return nil, err
 	} else if name == m.denied {
 		return nil, objectstore.ErrDenied
 	} else if content, ok := m.objects.Load(name); ok {
-		return io.NopCloser(strings.NewReader(content.(string))), nil
+		return io.NopCloser(strings.NewReader(content.(string)[offset:])), nil
 	}
 	return nil, objectstore.ErrNotFound
 }

@@ -126,12 +126,19 @@ func copyExactly(to io.Writer, from io.Reader, n int64) error {
 // copyBody copies the rest of a segment, and verifies it.
 func (h *header) copyBody(to io.Writer, from io.Reader) error {
 	sum := sha256.New()
-	switch n, err := io.Copy(io.MultiWriter(to, sum), io.LimitReader(from, h.BodyBytes+1)); {
-	case err != nil:
+	n, err := io.Copy(io.MultiWriter(to, sum), io.LimitReader(from, h.BodyBytes+1))
+	if err != nil {
 		return err
+	}
+	return h.checkBody(n, sum.Sum(nil))
+}
+
+// checkBody compares the length and the checksum of a body with the header.
+func (h *header) checkBody(n int64, sum []byte) error {
+	switch {
 	case n < h.BodyBytes:
 		return fmt.Errorf("%w: its body has %d of %d bytes", ErrTruncated, n, h.BodyBytes)
-	case !bytes.Equal(sum.Sum(nil), h.BodySum):
+	case !bytes.Equal(sum, h.BodySum):
 		return fmt.Errorf("%w: the checksum of its body is wrong", ErrDamaged)
 	}
 	return nil

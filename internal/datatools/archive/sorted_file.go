@@ -13,14 +13,14 @@ import (
 
 const (
 	cursorBytes = 16 << 10
-	// An index starts with an entry for every firstStride bytes, and is thinned out at maxIndexEntries.
-	firstStride, maxIndexEntries = cursorBytes / 2, 1 << 15
-	indexKeyBytes                = 48
+	// An index starts with an entry for every firstStride bytes, and is thinned out at its budget.
+	firstStride   = cursorBytes
+	indexKeyBytes = 48
 )
 
 // sortedFile is a temporary file of records in the order of their keys.
 type sortedFile struct {
-	file   *scratch.File
+	file   *scratch.Run
 	size   int64
 	level  int // how often its records have been merged
 	index  []indexEntry
@@ -37,11 +37,8 @@ type indexEntry struct {
 // cursor returns records in the order of their keys, and then nil. A record is valid until the next call.
 type cursor func() (*record, error)
 
-func writeSortedFile(dir string, next cursor, level int) (*sortedFile, error) {
-	file, err := scratch.New(dir)
-	if err != nil {
-		return nil, err
-	}
+func writeSortedFile(pool *scratch.Pool, next cursor, level int) (_ *sortedFile, err error) {
+	file := pool.NewRun()
 	f, out := &sortedFile{file: file, level: level, stride: firstStride}, newFileWriter(file)
 	for err == nil {
 		var r *record
@@ -51,8 +48,14 @@ func writeSortedFile(dir string, next cursor, level int) (*sortedFile, error) {
 		f.addToIndex(r)
 		f.size, err = f.size+r.encodedBytes(), r.write(out)
 	}
-	if err = cmp.Or(err, out.Flush()); err != nil {
-		_ = file.Close()
+	if err == nil {
+		err = out.Flush()
+	}
+	if err == nil {
+		err = file.Finish()
+	}
+	if err != nil {
+		file.Close()
 		return nil, err
 	}
 	return f, nil
@@ -70,7 +73,7 @@ func (f *sortedFile) addToIndex(r *record) {
 	if n > 0 && f.size-f.index[n-1].offset < f.stride {
 		return
 	}
-	if n == maxIndexEntries {
+	if n >= readBudget().indexEntries {
 		for i := range n / 2 {
 			f.index[i] = f.index[2*i]
 		}
@@ -88,9 +91,18 @@ func (f *sortedFile) find(db kv.DB, key []byte) (*record, error) {
 	return r, err
 }
 
+// drain returns all records, and releases their disk space as it goes. The file can only be closed afterwards.
+func (f *sortedFile) drain() cursor {
+	f.index = nil
+	c := &fileCursor{f: f, source: f.file.Drain(), in: bufio.NewReaderSize(nil, cursorBytes)}
+	c.dropBuffer()
+	return c.next
+}
+
 // fileCursor reads a sortedFile from a key on.
 type fileCursor struct {
 	f       *sortedFile
+	source  io.ReaderAt
 	db      kv.DB
 	from    []byte
 	in      *bufio.Reader
@@ -102,6 +114,7 @@ func (c *fileCursor) seek(f *sortedFile, db kv.DB, from []byte) *fileCursor {
 	if c.f, c.db, c.from, c.offset = f, db, from, 0; c.in == nil {
 		c.in = bufio.NewReaderSize(nil, cursorBytes)
 	}
+	c.source = f.file
 	i := sort.Search(len(f.index), func(i int) bool {
 		return cmp.Or(cmp.Compare(f.index[i].db, db), bytes.Compare(f.index[i].key, shortenKey(from))) >= 0
 	})
@@ -113,7 +126,7 @@ func (c *fileCursor) seek(f *sortedFile, db kv.DB, from []byte) *fileCursor {
 }
 
 func (c *fileCursor) dropBuffer() {
-	c.in.Reset(io.NewSectionReader(c.f.file, c.offset, c.f.size-c.offset))
+	c.in.Reset(io.NewSectionReader(c.source, c.offset, c.f.size-c.offset))
 }
 
 // next implements cursor.
@@ -124,7 +137,7 @@ func (c *fileCursor) next() (_ *record, err error) {
 		}
 		c.offset, r.stream = c.offset+r.encodedBytes(), nil
 		if n := r.ValueBytes(); n > cursorBytes {
-			r.stream = io.NewSectionReader(c.f.file, c.offset-int64(n), int64(n))
+			r.stream = io.NewSectionReader(c.source, c.offset-int64(n), int64(n))
 			c.dropBuffer()
 		} else if r.value, err = c.in.Peek(n); err != nil {
 			return nil, err

@@ -41,13 +41,24 @@ var errNoSpace = errors.New("not enough disk space for a temporary copy of the d
 
 // Write implements io.Writer.
 func (s *File) Write(p []byte) (int, error) {
-	if s.size += int64(len(p)); s.shared && s.size > s.nextCheck {
-		s.nextCheck = s.size + diskCheckBytes
-		if u, err := hostfs.FS.GetDiskUsage(filepath.Dir(s.Name())); err == nil && u.AvailBytes < u.TotalBytes/10 {
-			return 0, errNoSpace
-		}
+	if err := s.checkGrowth(int64(len(p))); err != nil {
+		return 0, err
 	}
 	return s.File.Write(p)
+}
+
+// checkGrowth counts bytes that are about to be added, and fails if a shared disk is nearly full.
+func (s *File) checkGrowth(bytes int64) error {
+	s.size += bytes
+	if !s.shared || s.size <= s.nextCheck {
+		return nil
+	}
+	s.nextCheck = s.size + diskCheckBytes
+	u, err := hostfs.FS.GetDiskUsage(filepath.Dir(s.Name()))
+	if err == nil && u.AvailBytes < u.TotalBytes/10 {
+		return errNoSpace
+	}
+	return nil
 }
 
 // ReadFrom implements io.ReaderFrom with Write. The method of os.File would skip the check of free space.

@@ -1,0 +1,34 @@
+package archive
+
+import (
+	"runtime/debug"
+	"sync"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+)
+
+// budget holds the sizes of a Point's buffers.
+type budget struct {
+	batchBytes     int // of an image's records in memory
+	indexEntries   int // of one sorted file
+	pageCacheBytes int
+	prefetchBytes  int64 // of one of the parallel downloads
+}
+
+// readBudget derives the budget from GOMEMLIMIT and the container's memory limit. It takes a small share,
+// because the container may also run a router or a whole store.
+var readBudget = sync.OnceValue(func() budget {
+	const least, most = 64 << 20, 1 << 30
+	limit := uint64(debug.SetMemoryLimit(-1))
+	container, err := memlimit.FromCgroup()
+	if err == nil {
+		limit = min(limit, container)
+	}
+	memory := int(min(max(limit, least), most))
+	return budget{
+		batchBytes:     min(memory/32, batchBytes),
+		indexEntries:   memory / (8 << 10),
+		pageCacheBytes: min(memory/32, 8<<20),
+		prefetchBytes:  int64(memory / 32 / parallelDownloads),
+	}
+})

@@ -127,6 +127,6 @@ func (i *interruptCmd) Run(s *session) error {
 		fmt.Fprintln(s.notes, "dsctl: no command responded to the interruption: it has probably ended already")
 		return nil
 	}
-	fmt.Fprintln(s.notes, "dsctl: interrupted. A restore may be incomplete: run it again with --replace")
+	fmt.Fprintln(s.notes, "dsctl: interrupted. A restore may be incomplete: run it again, with --missing unless it had --replace")
 	return nil
 }

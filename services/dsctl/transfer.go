@@ -87,66 +87,6 @@ func printLeftOut(notes io.Writer, keys []transfer.DamagedKey) {
 		health.Grouped(int64(len(keys))))
 }
 
-type restoreCmd struct {
-	File    string `arg:"" type:"verbatim" help:"A Redis dump (RDB) or JSON Lines, optionally compressed, or an archive; as a path or s3://BUCKET/PATH. - reads standard input."`
-	Replace bool   `help:"Allow a store that is not empty, and overwrite keys that also exist in the file."`
-	DryRun  bool   `help:"Run the checks, and count the keys that would be written and overwritten, but change nothing."`
-	sourceFlags
-}
-
-// Run restores a file or a restore point. The exit status is 1 if a filter selects nothing.
-func (r *restoreCmd) Run(s *session) error {
-	bar := newPhasedProgress(s.notes)
-	defer bar.end()
-	r.hasStore, r.overwrites = true, r.Replace
-	from, advice, err := r.openSource(s, r.File, bar)
-	if err != nil {
-		return fmt.Errorf("%w. Nothing was restored%s", err, advice)
-	}
-	defer from.Close()
-	o := r.options(bar)
-	o.DryRun = r.DryRun
-	res, err := transfer.RestoreFrom(s.ctx, s.address(), from, r.Replace, o)
-	if bar.end(); err != nil {
-		return err
-	}
-	if o.Filter.IsSet() && res.Keys+res.Expired == 0 && s.status == exitOK {
-		bar.note("no key in " + from.Name + " is selected: check --match and --db")
-		s.status = exitNo
-	}
-	if r.isArchive && res.Expired > 0 && !r.ShiftExpiry {
-		bar.note("some keys have expired since the restore point: --shift-expiry restores them too")
-	}
-	if r.isArchive {
-		noteArchiverFailure(s, bar.note)
-	}
-	return s.show(res, func() { fmt.Fprintln(s.out, summarizeRestore(res)) })
-}
-
-func summarizeRestore(res transfer.Restored) string {
-	var skipped int64
-	for _, n := range res.Skipped.Keys {
-		skipped += n
-	}
-	text, verb := "", "restored"
-	if res.DryRun {
-		text, verb = "dry run: ", "would be restored"
-	}
-	text += health.Grouped(res.Keys) + " keys " + verb
-	for _, part := range []struct {
-		n    int64
-		what string
-	}{
-		{res.Libraries, "function libraries " + verb}, {res.Expired, "already expired"}, {skipped, "of other types skipped"}, {res.Functions, "function libraries skipped"},
-		{res.Evicted, "keys evicted during the restore (maxmemory)"}, {res.Existing, "keys of the store would be overwritten"},
-	} {
-		if part.n > 0 {
-			text += ", " + health.Grouped(part.n) + " " + part.what
-		}
-	}
-	return text
-}
-
 type exportCmd struct {
 	File  string `arg:"" type:"verbatim" help:"A backup, an archive, or anything else that restore accepts; - reads standard input."`
 	Resp  bool   `xor:"format" help:"Write commands for redis-cli --pipe instead of JSON Lines."`

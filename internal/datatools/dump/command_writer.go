@@ -69,10 +69,9 @@ func AppendCommand(b []byte, words ...string) []byte {
 }
 
 // WriteSet writes the command that sets a record's key. It streams the value.
-func WriteSet(w *bufio.Writer, r *Record) error {
-	var options []string
+func WriteSet(w *bufio.Writer, r *Record, options ...string) error {
 	if r.Expiry > 0 {
-		options = []string{"PXAT", strconv.FormatInt(r.Expiry, 10)}
+		options = append([]string{"PXAT", strconv.FormatInt(r.Expiry, 10)}, options...)
 	}
 	head := appendHeader(w.AvailableBuffer(), '*', int64(3+len(options)))
 	_, _ = w.Write(appendHeader(appendBulks(head, "SET", string(r.Key)), '$', r.Size))

@@ -78,6 +78,36 @@ func (c *Conn) SendSet(r *dump.Record) error {
 	return c.send(1, func(w *bufio.Writer) error { return dump.WriteSet(w, r) }, expectSuccess)
 }
 
+// SendSetNX is like SendSet, but leaves an existing key as it is. The connection's goroutine calls done.
+func (c *Conn) SendSetNX(r *dump.Record, done func(created bool)) error {
+	write := func(w *bufio.Writer) error { return dump.WriteSet(w, r, "NX") }
+	return c.send(1, write, func(in *Reader) error {
+		reply, err := in.ReadReply()
+		if err := cmp.Or(err, reply.Err()); err != nil {
+			return err
+		}
+		done(!reply.IsNull())
+		return nil
+	})
+}
+
+// SendTransaction is like Send, but the connection's goroutine passes the reply of EXEC to check.
+func (c *Conn) SendTransaction(commands [][]string, check func(Reply) error) error {
+	p := new(Pipeline).Add("MULTI").AddAll(commands).Add("EXEC")
+	due := p.Len()
+	return c.send(due, p.write, func(in *Reader) error {
+		due--
+		if due > 0 {
+			return expectSuccess(in)
+		}
+		reply, err := in.ReadReply()
+		if err != nil {
+			return err
+		}
+		return check(reply)
+	})
+}
+
 func expectSuccess(in *Reader) error {
 	r, err := in.ReadReply()
 	return cmp.Or(err, r.Err())

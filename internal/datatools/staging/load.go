@@ -134,5 +134,28 @@ func (l *Load) CommitCommands(expiry int64) [][]string {
 	return commands
 }
 
+// CreateCommands is like CommitCommands, but leaves an existing key as it is. The last command but one is a
+// RENAMENX, which finds no key if the collection has expired.
+func (l *Load) CreateCommands(expiry int64) [][]string {
+	commands := [][]string{{"PERSIST", l.Name}}
+	if expiry != 0 {
+		commands[0] = []string{"PEXPIREAT", l.Name, strconv.FormatInt(expiry, 10)}
+	}
+	if l.marked {
+		commands = append(commands, []string{"HDEL", l.Name, markerField})
+	}
+	return append(commands, []string{"RENAMENX", l.Name, l.key}, []string{"DEL", l.Name})
+}
+
+// CreateAtOnce returns a whole load as one transaction, which ends with CreateCommands. It modifies adds,
+// which are the commands of dump.SplitIntoCommands.
+func CreateAtOnce(r *dump.Record, adds [][]string) [][]string {
+	l := NewLoad(nil, string(r.Key), r.Type)
+	for _, words := range adds {
+		words[dump.CommandsOf(r.Type).KeyIndex()] = l.Name
+	}
+	return slices.Concat([][]string{{"DEL", l.Name}}, adds, l.CreateCommands(r.Expiry))
+}
+
 // Abandon tries to delete the temporary key.
 func (l *Load) Abandon() { _, _ = l.exec([]string{"DEL", l.Name}) }

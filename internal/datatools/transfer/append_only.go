@@ -53,7 +53,7 @@ func (r *replay) loadFile(ctx context.Context, path string) error {
 	dumpBytes, err := aof.MeasureDump(contextReader{ctx, file})
 	if err == nil && dumpBytes > 0 {
 		open := func(context.Context) (dump.Reader, error) { return dump.Open(io.NewSectionReader(file, 0, dumpBytes)) }
-		_, err = RestoreFrom(ctx, r.to, Source{Name: "its dump", Open: open}, true, r.Options)
+		_, err = RestoreFrom(ctx, r.to, Source{Name: "its dump", Open: open}, Policy{Mode: ReplaceExisting}, r.Options)
 	}
 	if err != nil {
 		return err

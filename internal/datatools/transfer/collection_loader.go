@@ -36,11 +36,11 @@ const maxHeldCommands = 2000
 // minProgressMembers is the size from which a collection takes long enough to show a progress of its own.
 const minProgressMembers = 20_000
 
-// put replaces the record's key, and reports whether the collection has any member.
-func (c *collectionLoader) put(r *dump.Record) (exists bool, err error) {
+// put writes a collection.
+func (c *collectionLoader) put(e entry, r *dump.Record) error {
 	members, err := c.buffer.Sort(r)
 	if err != nil {
-		return false, err
+		return err
 	}
 	var held [][]string // the first batch, which is sent once it is known whether others follow
 	var heldMembers int
@@ -77,21 +77,58 @@ func (c *collectionLoader) put(r *dump.Record) (exists bool, err error) {
 		return err
 	})
 	if load == nil && err == nil {
-		return held != nil, c.lanes.putCollection(r, held)
+		return c.putSmall(e, r, held)
 	} else if load == nil {
-		return false, err
+		return err
 	}
 	if err == nil && !evicted {
-		err = c.commit(load, r.Expiry)
+		err = c.commit(e, r, load)
 	}
 	if err == nil && evicted || c.isEviction(err) {
 		c.Note(fmt.Sprintf("the key %.60q in database %d was evicted while it was loaded", r.Key, r.DB))
-		_, err = c.conn.CallAll(new(respclient.Pipeline).Add("UNWATCH").Add("DEL", load.Name).Add("DEL", string(r.Key)))
+		c.ledger.settle(e, outcomeWritten)
+		p := new(respclient.Pipeline).Add("UNWATCH").Add("DEL", load.Name)
+		if c.deletesExpired() {
+			p.Add("DEL", e.key)
+		}
+		_, err = c.conn.CallAll(p)
 	}
 	if isErrorReply(err) { // as for lack of room, which the temporary key would make worse
 		load.Abandon()
 	}
-	return true, err
+	return err
+}
+
+// putSmall writes a collection in one transaction.
+func (c *collectionLoader) putSmall(e entry, r *dump.Record, adds [][]string) error {
+	switch {
+	case adds == nil:
+		return c.dropExpired(c.lanes, e, r)
+	case c.createsOnly():
+		settle := func(exec respclient.Reply) error { return c.settleCreation(e, exec) }
+		return c.lanes.laneFor(r).SendTransaction(staging.CreateAtOnce(r, adds), settle)
+	default:
+		c.ledger.settle(e, outcomeWritten)
+		return c.lanes.putCollection(r, adds)
+	}
+}
+
+// settleCreation records the outcome of a transaction that ends with the CreateCommands of a load.
+func (c *collectionLoader) settleCreation(e entry, exec respclient.Reply) error {
+	err := exec.Err()
+	switch {
+	case hasErrorPrefix(err, "ERR no such key"):
+		c.ledger.settle(e, outcomeExpired)
+	case err != nil:
+		return err
+	case len(exec.Items) < 2: // the watched key has changed
+		return staging.ErrDisturbed
+	case exec.Items[len(exec.Items)-2].N == 1:
+		c.ledger.settle(e, outcomeWritten)
+	default:
+		c.ledger.settle(e, outcomeKept)
+	}
+	return nil
 }
 
 // isEviction reports whether a load has lost its temporary key in a cache that can't hold the whole file.
@@ -118,13 +155,29 @@ func (c *collectionLoader) beginLoad(r *dump.Record) (_ *staging.Load, err error
 	return staging.NewLoad(exec, string(r.Key), r.Type), nil
 }
 
-func (c *collectionLoader) commit(load *staging.Load, expiry int64) error {
+// commit gives a staged collection its name.
+func (c *collectionLoader) commit(e entry, r *dump.Record, load *staging.Load) error {
+	if c.hasExpired(r) { // during the load
+		load.Abandon()
+		return c.dropExpired(c.lanes, e, r)
+	}
 	if err := load.Seal(); err != nil {
 		return err
 	}
-	replies, err := c.conn.CallAll(new(respclient.Pipeline).Add("MULTI").AddAll(load.CommitCommands(expiry)).Add("EXEC"))
-	if err == nil && replies[len(replies)-1].IsNull() {
+	commands := load.CommitCommands(r.Expiry)
+	if c.createsOnly() {
+		commands = load.CreateCommands(r.Expiry)
+	}
+	replies, err := c.conn.CallAll(new(respclient.Pipeline).Add("MULTI").AddAll(commands).Add("EXEC"))
+	hasRun := err == nil || hasErrorPrefix(err, "ERR no such key")
+	switch {
+	case hasRun && c.createsOnly():
+		return c.settleCreation(e, replies[len(replies)-1])
+	case err != nil:
+		return err
+	case replies[len(replies)-1].IsNull():
 		return staging.ErrDisturbed
 	}
-	return err
+	c.ledger.settle(e, outcomeWritten)
+	return nil
 }

@@ -3,6 +3,8 @@ package transfer
 import (
 	"bytes"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/kv/rdb"
@@ -35,14 +37,42 @@ func (r *snapshotReader) readLibraries() error {
 	return nil
 }
 
-// loadLibraries loads the file's libraries, each in place of one with the same name.
+func (r *restoration) keepsLibraries() bool { return r.KeepLibraries || r.Mode == KeepExisting }
+
+// selectLibraries sets the libraries to load. If the user may not list those of the store, loadLibraries
+// finds out which of them exist.
+func (r *restoration) selectLibraries(c *respclient.Conn) error {
+	if r.ToDB != nil {
+		return nil
+	}
+	r.libraries = slices.Clone(r.in.libraries)
+	if len(r.libraries) == 0 || !r.keepsLibraries() {
+		return nil
+	}
+	existing, err := c.Ask("FUNCTION", "LIST")
+	for _, library := range existing.Items {
+		r.libraries = slices.DeleteFunc(r.libraries, func(source []byte) bool {
+			header, _, _ := bytes.Cut(source, []byte("\n"))
+			return slices.Contains(strings.Fields(string(header)), "name="+library.Field("library_name").Text)
+		})
+	}
+	return err
+}
+
+// loadLibraries loads the selected libraries.
 func (r *restoration) loadLibraries(c *respclient.Conn) error {
-	for r.nextLibrary < len(r.in.libraries) {
-		source := r.in.libraries[r.nextLibrary]
+	for len(r.libraries) > 0 {
+		source := r.libraries[0]
 		header, _, _ := bytes.Cut(source, []byte("\n"))
-		switch _, err := c.Call("FUNCTION", "LOAD", "REPLACE", string(source)); {
+		words := []string{"FUNCTION", "LOAD", "REPLACE", string(source)}
+		if r.keepsLibraries() {
+			words = []string{"FUNCTION", "LOAD", string(source)}
+		}
+		_, err := c.Call(words...)
+		switch {
 		case err == nil:
 			r.result.Libraries++
+		case r.keepsLibraries() && isErrorReply(err) && strings.HasSuffix(err.Error(), "already exists"):
 		case !isErrorReply(err) || respclient.IsTransient(err):
 			return err
 		case r.SkipUnsupported || lacksFunctions(err):
@@ -51,7 +81,7 @@ func (r *restoration) loadLibraries(c *respclient.Conn) error {
 		default:
 			return fmt.Errorf("the store refuses the function library %.80q (--skip-unsupported skips it): %w", header, err)
 		}
-		r.nextLibrary++
+		r.libraries = r.libraries[1:]
 	}
 	return nil
 }

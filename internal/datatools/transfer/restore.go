@@ -18,6 +18,10 @@ type Restored struct {
 	Libraries int64 `json:"functions,omitempty"`
 	dump.Skipped
 
+	Kept         int64      `json:"kept,omitempty"`          // not written, because the store has them
+	Unmerged     int64      `json:"unmerged,omitempty"`      // kept collections that may lack members
+	UnmergedKeys []Unmerged `json:"unmerged-keys,omitempty"` // those with the largest shortfall
+
 	// After a dry run, the counts say what a restore would do.
 	DryRun   bool  `json:"dry-run,omitempty"`
 	Existing int64 `json:"existing,omitempty"` // keys of the store that would be overwritten, or deleted as expired
@@ -26,16 +30,17 @@ type Restored struct {
 // restoration is the state of one restore.
 type restoration struct {
 	Options
+	Policy
 	to              Address
 	in              *input
-	replace         bool
+	ledger          *ledger
 	batch           dump.Limit // of a command that adds members
 	content         fileStats
 	memory          memoryStats // before the first write
 	evicts          bool        // the store must evict keys to make room
 	countsEvictions bool        // maxmemory is set, and the user may read INFO
 	sent            int64       // the most records that an attempt has sent
-	nextLibrary     int         // index in in.libraries
+	libraries       [][]byte    // that remain to be loaded
 	result          Restored
 }
 
@@ -46,29 +51,33 @@ func Restore(ctx context.Context, a Address, path string, replace bool, o Option
 		return Restored{}, fmt.Errorf("%w. Nothing was restored", err)
 	}
 	defer from.Close()
-	return RestoreFrom(ctx, a, from, replace, o)
+	var p Policy
+	if replace {
+		p.Mode = ReplaceExisting
+	}
+	return RestoreFrom(ctx, a, from, p, o)
 }
 
 // RestoreFrom writes the keys of a source to a store. It reads the whole source first, and writes nothing if
-// that is damaged or exceeds a limit of the store. Without replace the store must be empty; with a filter, it
-// must only lack the selected keys.
-func RestoreFrom(ctx context.Context, a Address, from Source, replace bool, o Options) (Restored, error) {
-	r := &restoration{Options: o, to: a, in: &input{Options: o, source: from}, replace: replace}
+// that is damaged or exceeds a limit of the store.
+func RestoreFrom(ctx context.Context, a Address, from Source, p Policy, o Options) (Restored, error) {
+	r := &restoration{Options: o, to: a, in: &input{Options: o, source: from}, Policy: p, ledger: new(ledger)}
 	if err := r.check(ctx); err != nil {
 		return Restored{}, fmt.Errorf("%w. Nothing was restored", err)
 	}
 	if o.DryRun {
-		r.result.Keys, r.result.Expired = r.content.live, r.content.records-r.content.live
-		r.result.DryRun, r.result.Libraries = true, int64(len(r.in.libraries))
+		r.ledger.report(&r.result)
+		r.result.Keys, r.result.Expired = r.content.live, r.content.expired
+		r.result.DryRun, r.result.Libraries = true, int64(len(r.libraries))
 		return r.result, nil
 	}
 	if err := r.withConn(ctx, r.loadLibraries); err != nil {
 		return Restored{}, fmt.Errorf("%w. No key was restored", err)
 	}
-	// Writing a record twice does no harm, so after a failover the whole file is written again.
 	if err := withRetries(ctx, a, o, "restore", func() error { return r.write(ctx) }); err != nil {
-		return Restored{}, fmt.Errorf("the restore is incomplete, with at most %d of %d keys written: %w. Run it again with --replace", r.sent, r.content.records, err)
+		return Restored{}, fmt.Errorf("the restore is incomplete, with at most %d of %d keys written: %w. %s", r.sent, r.content.records, err, r.adviseRetry())
 	}
+	r.ledger.report(&r.result)
 	if r.countsEvictions {
 		if err := r.withConn(ctx, func(c *respclient.Conn) error { return r.countEvictions(ctx, c) }); err != nil {
 			o.Note(fmt.Sprintf("all keys were written, but the number of evictions is unknown: %v", err))
@@ -97,6 +106,10 @@ func (r *restoration) check(ctx context.Context) (err error) {
 	if r.result.Skipped, err = r.in.verify(ctx, r.countRecord); err != nil {
 		return err
 	}
+	r.content.latest = nil
+	if err := r.withConn(ctx, r.selectLibraries); err != nil {
+		return err
+	}
 	return r.withConn(ctx, func(c *respclient.Conn) error { return r.checkLimits(ctx, c) })
 }
 
@@ -111,8 +124,30 @@ func (r *restoration) hasExpired(record *dump.Record) bool {
 	return record.Expiry > 0 && record.Expiry <= r.in.now()
 }
 
-// write sends every record and waits for all replies. An expired record is sent too: it deletes the key.
+// forEachTarget visits the records to restore with their numbers, each in the database that receives it.
+func (r *restoration) forEachTarget(ctx context.Context, visit func(number int64, record *dump.Record) error) error {
+	number := int64(-1)
+	var target dump.Record
+	_, err := r.in.forEachRecord(ctx, func(record *dump.Record) error {
+		number++
+		if r.Mode == KeepExisting && r.content.superseded.has(number) {
+			return nil
+		}
+		target = *record
+		if r.ToDB != nil {
+			target.DB = *r.ToDB
+		}
+		return visit(number, &target)
+	})
+	return err
+}
+
+// write is one attempt to send the records, stage by stage. A restore that only creates keys does not repeat
+// an acknowledged write, because workers may have emptied that queue since. Any other starts over.
 func (r *restoration) write(ctx context.Context) error {
+	if !r.createsOnly() {
+		r.ledger = new(ledger)
+	}
 	l, err := newLoader(ctx, r.to)
 	if err != nil {
 		return err
@@ -120,29 +155,65 @@ func (r *restoration) write(ctx context.Context) error {
 	defer l.close()
 	collections := &collectionLoader{restoration: r, ctx: ctx, lanes: l, buffer: staging.NewBuffer(kv.TypeSet)}
 	defer collections.close()
-	var sent, expired int64
-	_, err = r.in.forEachRecord(ctx, func(record *dump.Record) (err error) {
-		if sent++; sent%pageKeys == 0 {
-			r.Progress(sent, r.content.records)
+	var sent int64
+	for current := range stages {
+		if !r.content.hasStage[current] {
+			continue
 		}
-		r.sent = max(r.sent, sent)
-		live := !r.hasExpired(record)
-		switch {
-		case record.Type == kv.TypeString:
-			err = l.laneFor(record).SendSet(record)
-		case live:
-			live, err = collections.put(record)
-		default:
-			err = l.putCollection(record, nil)
+		err := r.forEachTarget(ctx, func(number int64, record *dump.Record) error {
+			if r.content.findStage(number, record.Type) != current {
+				return nil
+			}
+			sent++
+			if sent%pageKeys == 0 {
+				r.Progress(sent, r.content.records)
+			}
+			r.sent = max(r.sent, sent)
+			isDue := r.ledger.begin(number)
+			switch {
+			case !isDue:
+				return nil
+			case r.hasExpired(record):
+				return r.dropExpired(l, newEntry(number, record), record)
+			case record.Type == kv.TypeString:
+				return r.putString(l, newEntry(number, record), record)
+			default:
+				return collections.put(newEntry(number, record), record)
+			}
+		})
+		if err != nil {
+			return err
 		}
-		if !live {
-			expired++
+		if err := l.drain(); err != nil {
+			return err
 		}
-		return err
-	})
-	if err != nil {
-		return err
 	}
-	r.result.Keys, r.result.Expired = sent-expired, expired
-	return l.drain()
+	return nil
+}
+
+// dropExpired handles a record that has expired, or has no members.
+func (r *restoration) dropExpired(l loader, e entry, record *dump.Record) error {
+	r.ledger.settle(e, outcomeExpired)
+	switch {
+	case !r.deletesExpired():
+		return nil
+	case record.Type == kv.TypeString: // a user who restores only strings needs no DEL
+		return l.laneFor(record).SendSet(record)
+	default:
+		return l.putCollection(record, nil)
+	}
+}
+
+func (r *restoration) putString(l loader, e entry, record *dump.Record) error {
+	if !r.createsOnly() {
+		r.ledger.settle(e, outcomeWritten)
+		return l.laneFor(record).SendSet(record)
+	}
+	return l.laneFor(record).SendSetNX(record, func(created bool) {
+		if created {
+			r.ledger.settle(e, outcomeWritten)
+		} else {
+			r.ledger.settle(e, outcomeKept)
+		}
+	})
 }

@@ -6,100 +6,19 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/datatools/staging"
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// fileStats summarizes a file, for comparison with the store's limits.
-type fileStats struct {
-	records                      int64
-	live                         int64 // records that have not expired, and are no empty collection
-	bytes                        int64 // of keys and values that have not expired, as maxmemory counts them
-	lastDB                       int
-	longestKey                   []byte
-	largestString, largestMember sizeRecord // a member counts with the longer of its name and value
-	// largestCollection is in bytes; 0 = there is none. A collection is stored beside the key that it
-	// replaces until it is complete.
-	largestCollection int64
-}
-
-// sizeRecord is the greatest size so far, and the key that has it.
-type sizeRecord struct {
-	bytes int64
-	key   []byte
-}
-
-func (s *sizeRecord) add(key []byte, bytes int64) {
-	if bytes > s.bytes {
-		s.bytes, s.key = bytes, append(s.key[:0], key...)
-	}
-}
-
-func (s *sizeRecord) check(what string, limit int64) error {
-	if s.bytes > limit {
-		return fmt.Errorf("%s of %.60q has %d bytes, and the store's limit is %d (--max-value)", what, s.key, s.bytes, limit)
-	}
-	return nil
-}
-
-// secondsBelow separates Unix times in seconds from those in milliseconds: it is the year 5138, or 1973.
-const secondsBelow = 100_000_000_000
-
-// looksLikeSeconds reports whether an expiry is long past, but would be in the future as seconds.
-func (in *input) looksLikeSeconds(expiry int64) bool {
-	return expiry > 0 && expiry < secondsBelow && expiry*1000 > in.now()
-}
-
-// countRecord adds a record to r.content.
-func (r *restoration) countRecord(record *dump.Record) error {
-	if r.in.looksLikeSeconds(record.Expiry) {
-		return fmt.Errorf("the key %.60q expires at %d, which looks like seconds, so it would count as expired: give milliseconds", record.Key, record.Expiry)
-	}
-	c := &r.content
-	c.records++
-	c.lastDB = max(c.lastDB, record.DB)
-	bytes, hasValue := record.Size, record.Type == kv.TypeString
-	if record.Type == kv.TypeString {
-		c.largestString.add(record.Key, bytes)
-	} else {
-		var largest int64
-		err := record.Members(func(m *dump.Member) error {
-			hasValue = true
-			bytes, largest = bytes+staging.StoredBytes(record.Type, m), max(largest, int64(len(m.Name)), int64(len(m.Value)))
-			for _, word := range m.Row {
-				largest = max(largest, int64(len(word)))
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-		c.largestMember.add(record.Key, largest)
-		c.largestCollection = max(c.largestCollection, bytes)
-	}
-	if hasValue && !r.hasExpired(record) {
-		c.live++
-		c.bytes += int64(len(record.Key)) + bytes
-	}
-	if len(record.Key) > len(c.longestKey) {
-		c.longestKey = slices.Clone(record.Key)
-	}
-	return nil
-}
-
 // checkLimits fails if the store can't hold the whole file.
 func (r *restoration) checkLimits(ctx context.Context, c *respclient.Conn) error {
 	has := &r.content
-	if _, err := c.Call("SELECT", strconv.Itoa(has.lastDB)); hasErrorPrefix(err, noSuchDatabase) {
-		return fmt.Errorf("the file has keys in database %d, which the store does not have (--databases): %w", has.lastDB, err)
-	} else if err != nil {
+	if err := r.checkDatabase(c); err != nil {
 		return err
 	}
 	settings, err := r.readSettings(c)
@@ -122,6 +41,19 @@ func (r *restoration) checkLimits(ctx context.Context, c *respclient.Conn) error
 		return nil
 	}
 	return r.checkMemory(ctx, c, settings.policy)
+}
+
+// checkDatabase fails if the store lacks a database that receives keys.
+func (r *restoration) checkDatabase(c *respclient.Conn) error {
+	db, cause := r.content.lastDB, "the file has keys in"
+	if r.ToDB != nil {
+		db, cause = *r.ToDB, "--to-db names"
+	}
+	_, err := c.Call("SELECT", strconv.Itoa(db))
+	if hasErrorPrefix(err, noSuchDatabase) {
+		return fmt.Errorf("%s database %d, which the store does not have (--databases): %w", cause, db, err)
+	}
+	return err
 }
 
 // storeSettings has the settings that limit a restore. An unknown one is zero.
@@ -195,19 +127,6 @@ func checkCollections(c *respclient.Conn) error {
 	return err
 }
 
-// checkEmpty fails if the store has keys.
-func checkEmpty(c *respclient.Conn) error {
-	databases, err := countDatabases(c)
-	if err != nil {
-		return err
-	}
-	db, key, err := c.FindAnyKey(databases)
-	if db >= 0 {
-		return fmt.Errorf("the store has keys already, such as %.60q in database %d. --replace overwrites those that are in the file; FLUSHALL empties the store", key, db)
-	}
-	return err
-}
-
 // memoryStats is the store's maxmemory accounting.
 type memoryStats struct {
 	limit, used int64 // bytes
@@ -264,10 +183,10 @@ func (r *restoration) exceedsMemory() bool {
 // checkFreeMemory compares the file with the space that the store's other keys leave.
 func (r *restoration) checkFreeMemory(ctx context.Context, c *respclient.Conn, isCache bool) error {
 	need, limit := r.content.bytes, r.memory.limit
-	decided := func(m memoryStats) bool { return r.evicts || m.used+need <= limit }
+	decided := func(m memoryStats) bool { return r.evicts || need == 0 || m.used+need <= limit }
 	m, err := awaitMemory(ctx, c, memoryLag, decided) // a FLUSHALL may not show yet
 	r.memory.evicted = m.evicted
-	if err != nil || !r.replace && !r.Filter.IsSet() || decided(m) {
+	if err != nil || r.Mode == RefuseExisting && !r.isPartial() || decided(m) {
 		return err
 	}
 	freed, err := r.measureOverwritten(ctx, c)
@@ -280,8 +199,17 @@ func (r *restoration) checkFreeMemory(ctx context.Context, c *respclient.Conn, i
 
 // measureOverwritten returns how many bytes the store holds under the keys of the file.
 func (r *restoration) measureOverwritten(ctx context.Context, c *respclient.Conn) (bytes int64, err error) {
-	err = r.forEachKeyBatch(ctx, func(db int, keys []string) error {
-		n, err := c.MeasureKeys(db, keys)
+	if r.Mode != ReplaceExisting {
+		return 0, nil
+	}
+	err = r.forEachKeyBatch(ctx, func(db int, keys []sourceKey) error {
+		var names []string
+		for _, k := range keys {
+			if r.touches(k) {
+				names = append(names, k.key)
+			}
+		}
+		n, err := c.MeasureKeys(db, names)
 		bytes += n
 		return err
 	})

@@ -1,0 +1,110 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/distributedstorage/ds/internal/datatools/transfer"
+	"github.com/distributedstorage/ds/internal/ops/health"
+)
+
+type restoreCmd struct {
+	File    string       `arg:"" type:"verbatim" help:"A Redis dump (RDB) or JSON Lines, optionally compressed, or an archive; as a path or s3://BUCKET/PATH. - reads standard input."`
+	Missing bool         `xor:"mode" help:"Restore only the keys that the store lacks, and change no others. Clients can keep working."`
+	Replace bool         `xor:"mode" help:"Allow a store that is not empty, and overwrite keys that also exist in the file. Their later writes are lost."`
+	ToDB    databaseList `name:"to-db" placeholder:"N" help:"Write the keys to this database, beside the live ones, and restore no function libraries. The keys must come from one database."`
+	DryRun  bool         `help:"Run the checks, and count the keys that would be written and overwritten, but change nothing."`
+	sourceFlags
+}
+
+// Run restores a file or a restore point. The exit status is 1 if a filter selects nothing.
+func (r *restoreCmd) Run(s *session) error {
+	if len(r.ToDB) > 1 {
+		return errors.New("--to-db takes one database. Nothing was restored")
+	}
+	bar := newPhasedProgress(s.notes)
+	defer bar.end()
+	r.hasStore, r.overwrites = true, r.Replace
+	from, advice, err := r.openSource(s, r.File, bar)
+	if err != nil {
+		return fmt.Errorf("%w. Nothing was restored%s", err, advice)
+	}
+	defer from.Close()
+	o := r.options(bar)
+	o.DryRun = r.DryRun
+	res, err := transfer.RestoreFrom(s.ctx, s.address(), from, r.choosePolicy(), o)
+	bar.end()
+	if err != nil {
+		return err
+	}
+	if o.Filter.IsSet() && res.Keys+res.Expired+res.Kept == 0 && s.status == exitOK {
+		bar.note("no key in " + from.Name + " is selected: check --match and --db")
+		s.status = exitNo
+	}
+	if res.Unmerged > 0 {
+		bar.note(describeUnmerged(res))
+	}
+	if r.isArchive && res.Expired > 0 && !r.ShiftExpiry {
+		bar.note("keys that have expired since the restore point are left out. --missing --shift-expiry restores them: " +
+			"use it with a --match that selects no locks")
+	}
+	if r.isArchive {
+		noteArchiverFailure(s, bar.note)
+	}
+	return s.show(res, func() { fmt.Fprintln(s.out, summarizeRestore(res)) })
+}
+
+func (r *restoreCmd) choosePolicy() transfer.Policy {
+	p := transfer.Policy{FromArchive: r.isArchive, KeepLibraries: r.BeforeFlush}
+	switch {
+	case r.Missing:
+		p.Mode = transfer.KeepExisting
+	case r.Replace:
+		p.Mode = transfer.ReplaceExisting
+	}
+	if r.ToDB != nil {
+		p.ToDB = &r.ToDB[0]
+	}
+	return p
+}
+
+func describeUnmerged(res transfer.Restored) string {
+	text := "these collections exist and stay as they are. If one was deleted and clients have created it again, " +
+		"it still lacks its old members, which --match KEY --to-db N restores beside it:"
+	for _, u := range res.UnmergedKeys {
+		text += fmt.Sprintf("\n  the %s %.200q in database %d", u.Type, u.Key, u.DB)
+		if u.Shortfall > 0 {
+			text += fmt.Sprintf(", which had %s more members", health.Grouped(u.Shortfall))
+		}
+	}
+	unnamed := res.Unmerged - int64(len(res.UnmergedKeys))
+	if unnamed > 0 {
+		text += fmt.Sprintf("\n  and %s more, which a narrower --match with --dry-run names", health.Grouped(unnamed))
+	}
+	return text
+}
+
+func summarizeRestore(res transfer.Restored) string {
+	var skipped int64
+	for _, n := range res.Skipped.Keys {
+		skipped += n
+	}
+	text, verb := "", "restored"
+	if res.DryRun {
+		text, verb = "dry run: ", "would be restored"
+	}
+	text += health.Grouped(res.Keys) + " keys " + verb
+	for _, part := range []struct {
+		n    int64
+		what string
+	}{
+		{res.Kept, "existing keys kept"},
+		{res.Libraries, "function libraries " + verb}, {res.Expired, "already expired"}, {skipped, "of other types skipped"}, {res.Functions, "function libraries skipped"},
+		{res.Evicted, "keys evicted during the restore (maxmemory)"}, {res.Existing, "keys of the store would be overwritten"},
+	} {
+		if part.n > 0 {
+			text += ", " + health.Grouped(part.n) + " " + part.what
+		}
+	}
+	return text
+}

@@ -11,7 +11,7 @@ import (
 
 type archiveVerifyCmd struct {
 	archiveLocation
-	Since string `placeholder:"TIME" help:"Check only the restore points since this time, such as --since=-1d. --since=-0s checks the newest."`
+	Since string `placeholder:"TIME" help:"Check only the restore points since this time, such as --since=-1d, and fail if there is none. --since=-0s checks the newest, however old."`
 }
 
 // Run verifies an archive.
@@ -43,13 +43,31 @@ func (c *archiveVerifyCmd) Run(s *session) error {
 		bar.note(fmt.Sprintf("at %s, %v", v.DamagedAt, key))
 		s.status = exitNo
 	}
-	if time.Since(v.To.Time()) > time.Minute+time.Since(began) {
+	if isPeriodEmpty(since, v.To.Time(), began) {
+		bar.note(fmt.Sprintf("%v since %s: the newest is %s, which is %s old. Check that an archiver writes to this location",
+			archive.ErrNoPoint, archive.Mark{At: since.UnixMilli()}, v.To, formatAge(v.To)))
+		s.status = exitNo
+		if !s.cli.JSON {
+			return nil
+		}
+	} else if began.Sub(v.To.Time()) > liveArchiveAge {
 		bar.note(fmt.Sprintf("the newest restore point is %s old, so nothing seems to be archived here now", formatAge(v.To)))
 	}
 	return s.show(v, func() {
 		fmt.Fprintf(s.out, "the segments of %s restore points from %s to %s are intact. The newest has %s keys and %d function libraries.\n",
 			health.Grouped(v.Points), v.From, v.To, health.Grouped(v.Keys), v.Libraries)
 	})
+}
+
+// liveArchiveAge is the age up to which the newest point may stand for the present, as an idle store has few.
+const liveArchiveAge = time.Minute
+
+// isPeriodEmpty reports whether an archive has no point from since until now. --since=-0s names no period.
+func isPeriodEmpty(since, newest, now time.Time) bool {
+	if since.Equal(now) || !newest.Before(since) {
+		return false
+	}
+	return since.After(now) || now.Sub(newest) > liveArchiveAge
 }
 
 // adviseOnDefect verifies the newest base, if that is later than the last intact point. a may be nil.

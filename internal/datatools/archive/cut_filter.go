@@ -22,11 +22,14 @@ type cutFilter struct {
 	flushAt int64        // the time up to which the budget for flushes is spent
 }
 
-// admit reports whether to store a cut, to which it adds the libraries of skipped ones. paceMillis is the
-// least time between ordinary segments.
+// admit reports whether to store a cut, to which it adds the libraries and deletions of skipped ones.
+// paceMillis is the least time between ordinary segments.
 func (f *cutFilter) admit(cut *changes.Cut, paceMillis int64, force bool) bool {
 	if f.skipped != nil && cut.Flags&changes.HasLibraries == 0 {
 		cut.Flags, cut.Libraries = cut.Flags|f.skipped.Flags&changes.HasLibraries, f.skipped.Libraries
+	}
+	if f.skipped != nil {
+		cut.Deleted = addCounts(cut.Deleted, f.skipped.Deleted)
 	}
 	f.changed = f.changed || f.stored == nil || cut.Last != f.stored.Last ||
 		cut.Flags&changes.HasLibraries != 0 || !slices.Equal(cut.Databases, f.stored.Databases)
@@ -38,6 +41,15 @@ func (f *cutFilter) admit(cut *changes.Cut, paceMillis int64, force bool) bool {
 	}
 	f.stored, f.skipped, f.changed = cut, nil, false
 	return true
+}
+
+func addCounts(a, b []uint64) []uint64 {
+	sums := make([]uint64, max(len(a), len(b)))
+	copy(sums, a)
+	for i, n := range b {
+		sums[i] += n
+	}
+	return sums
 }
 
 func (f *cutFilter) isDue(cut *changes.Cut, paceMillis int64) bool {

@@ -51,7 +51,7 @@ func (h *header) watchDeletions(cut *changes.Cut, next Mark) deletionWatch {
 	if cut.Flags&changes.Opens != 0 { // the router has not counted since h
 		return w
 	}
-	keys, databases := h.sumDeleted(nil)
+	keys, databases := h.sumDeleted(cut.Deleted)
 	millis := min(max(cut.Time-h.Clock, 1), usualMillis)
 	excess := float32(keys) - usualFactor*w.Usual*float32(millis)/1000
 	hasFaded := !w.Burst.IsMass && w.Burst.Excess <= 0

@@ -63,17 +63,9 @@ func (p *Point) Base() int64 { return p.first }
 // Walk visits every restore point in order, beginning with the last one up to since, or else the oldest. The
 // point is valid until visit returns. Walk reads each segment once, and those of a later base twice.
 func (a *Archive) Walk(ctx context.Context, since time.Time, visit func(*Point) error) error {
-	start, err := a.findOldest(ctx)
+	start, err := a.findSince(ctx, since)
 	if err != nil {
 		return err
-	}
-	if since.After(start.Time()) {
-		before, _, err := a.search(ctx, func(h *header) bool { return h.Point.At > since.UnixMilli() })
-		if err != nil {
-			return err
-		} else if before != nil && before.Point.Segment > start.Segment {
-			start = before.Point
-		}
 	}
 	h, err := a.readHeader(ctx, start.Segment)
 	if err != nil {

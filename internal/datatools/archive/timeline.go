@@ -6,9 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
-
-	"github.com/distributedstorage/ds/internal/datatools/respclient"
 )
 
 // ErrNoPoint means that an archive has no restore point that fits a request.
@@ -22,20 +19,21 @@ type Period struct {
 
 // Timeline describes what can be restored. Its lists are in the order of time.
 type Timeline struct {
-	Oldest    Mark     `json:"oldest"`
-	Newest    Mark     `json:"newest"`
-	Periods   []Period `json:"periods"`
-	Flushes   []Flush  `json:"flushes"`
-	Truncated bool     `json:"truncated"` // earlier periods or flushes are left out
-	Segments  int64    `json:"segments"`
-	Base      bool     `json:"base"` // a base is in progress
+	Oldest    Mark       `json:"oldest"`
+	Newest    Mark       `json:"newest"`
+	Periods   []Period   `json:"periods"`
+	Flushes   []Flush    `json:"flushes"`
+	Deletions []Deletion `json:"deletions"`
+	Truncated bool       `json:"truncated"` // earlier periods, flushes or deletions are left out
+	Segments  int64      `json:"segments"`
+	Base      bool       `json:"base"` // a base is in progress
 }
 
-// ReadTimeline returns up to limit of the latest periods, and as many flushes. It reads a header for each.
-// With a defect, it also returns what it has found.
+// ReadTimeline returns up to limit of the latest periods, and as many flushes and mass deletions. It reads a
+// header for each. With a defect, it also returns what it has found.
 func (a *Archive) ReadTimeline(ctx context.Context, limit int) (t Timeline, err error) {
 	t = Timeline{
-		Newest: a.newest.Point, Periods: []Period{}, Flushes: []Flush{},
+		Newest: a.newest.Point, Periods: []Period{}, Flushes: []Flush{}, Deletions: []Deletion{},
 		Segments: a.newest.Segment - a.first + 1, Base: a.newest.NextBase.First != 0,
 	}
 	if t.Newest.Segment == 0 {
@@ -61,9 +59,13 @@ func (a *Archive) ReadTimeline(ctx context.Context, limit int) (t Timeline, err 
 		t.Flushes = append(t.Flushes, f)
 		return true
 	})
+	deletions, deletionErr := a.listDeletions(ctx, t.Oldest, limit+1)
+	t.Truncated = t.Truncated || len(deletions) > limit
+	t.Deletions = append(t.Deletions, deletions[:min(len(deletions), limit)]...)
+	slices.Reverse(t.Deletions)
 	slices.Reverse(t.Periods)
 	slices.Reverse(t.Flushes)
-	return t, cmp.Or(err, flushErr, a.tailDefect)
+	return t, cmp.Or(err, flushErr, deletionErr, a.tailDefect)
 }
 
 // visitFlushes visits the flushes after a point, from the latest back, until visit returns false.
@@ -130,65 +132,4 @@ func suggestPoint(err error, point Mark) error {
 		return err
 	}
 	return fmt.Errorf("%w. The last restore point before it is --at %s", err, point)
-}
-
-// FindAt returns the latest restore point up to a time, unless that time is in a gap or outside the archive.
-func (a *Archive) FindAt(ctx context.Context, t time.Time) (Mark, error) {
-	wanted := Mark{At: t.UnixMilli()}
-	if err := a.awaitCut(ctx, t); err != nil {
-		return Mark{}, err
-	}
-	before, after, err := a.searchTime(ctx, wanted.At)
-	switch {
-	case err != nil:
-		return Mark{}, err
-	case before == nil || before.Base.First < a.first:
-		oldest, err := a.findOldest(ctx)
-		return Mark{}, cmp.Or(err, fmt.Errorf("%w at %s: the oldest is %s", ErrNoPoint, wanted, oldest))
-	case before.Point.At == wanted.At:
-	case after == nil && before.isPoint() && wanted.At-before.At <= liveMillis:
-		return a.Latest()
-	case after == nil:
-		return Mark{}, fmt.Errorf("%w at %s: the newest is %s", ErrNoPoint, wanted, before.Point)
-	case after.Segment != before.Segment+1:
-		_, err := a.readHeader(ctx, before.Segment+1)
-		return before.Point, suggestPoint(err, before.Point)
-	case after.Since != before.Since, wanted.At-before.Point.At > maxLagMillis:
-		return Mark{}, fmt.Errorf("%w at %s, which is in a gap: choose --at %s before it, or --at %s after it",
-			ErrNoPoint, wanted, before.Point, after.Point)
-	}
-	return before.Point, nil
-}
-
-// searchTime returns the headers around a time. Points that seem later than the newest are from a clock that
-// was ahead, so the time may be on either side of them.
-func (a *Archive) searchTime(ctx context.Context, at int64) (before, after *header, err error) {
-	before, after, err = a.search(ctx, func(h *header) bool { return h.Point.At > at })
-	if newest := a.newest.Point.At; after != nil && after.Point.At > newest && at <= newest {
-		later, next, err := a.search(ctx, func(h *header) bool { return h.Point.At > at && h.Point.At <= newest })
-		if err != nil || later != nil && later.Point.At <= at {
-			return later, next, err
-		}
-	}
-	return before, after, err
-}
-
-const (
-	// liveMillis is the age up to which the newest segment may be that of a running archiver.
-	liveMillis = idleMillis + 5000
-	// maxLagMillis is how much earlier than requested a point may be. Even without a gap, two points are far
-	// apart if the router was suspended, or its clock was wrong for a while.
-	maxLagMillis = 3 * idleMillis
-	// uploadDelay is how long a running archiver usually needs to upload a change.
-	uploadDelay = 2 * time.Second
-)
-
-// awaitCut gives a running archiver a moment to upload the changes up to a time that has just passed.
-func (a *Archive) awaitCut(ctx context.Context, t time.Time) (err error) {
-	for err == nil && a.newest.At < t.UnixMilli() && t.UnixMilli()-a.newest.At <= liveMillis && time.Since(t).Abs() < uploadDelay {
-		if err = respclient.Sleep(ctx, 2*pollInterval); err == nil {
-			err = a.extend(ctx)
-		}
-	}
-	return err
 }

@@ -43,6 +43,9 @@ type Cut struct {
 	Position   []byte     // where a reader that has stored this cut continues; only the router interprets it
 	Databases  []Database // by stored number
 	Libraries  []string   // the sources of the function libraries
+	// Deleted counts, by stored database, the keys of the previous cut that clients have deleted, other than
+	// finished jobs. It is empty if there are none, and from a router of release 0.4.0.
+	Deleted []uint64
 }
 
 // Database is the state of a database that its records do not hold.
@@ -96,6 +99,10 @@ func (c *Cut) Append(b []byte) []byte {
 	for _, source := range c.Libraries {
 		b = append(appendNumbers(b, uint64(len(source))), source...)
 	}
+	if len(c.Deleted) > 0 {
+		b = appendNumbers(b, uint64(len(c.Deleted)))
+		b = appendNumbers(b, c.Deleted...)
+	}
 	binary.LittleEndian.PutUint32(b[start-4:], uint32(len(b)-start))
 	return b
 }
@@ -146,6 +153,11 @@ func decodeCut(d *decoder) (*Cut, error) {
 	}
 	for range d.readLength() {
 		c.Libraries = append(c.Libraries, string(d.readText()))
+	}
+	if len(d.rest) > 0 {
+		for range d.readLength() {
+			c.Deleted = append(c.Deleted, d.readNumber())
+		}
 	}
 	return c, d.err
 }

@@ -58,6 +58,12 @@ func (us *Users) Restore(lines string) {
 	us.byName, us.rejected = next.byName, next.rejected
 }
 
+// DefinesDefault reports whether an ACL file has a line for the default user.
+func DefinesDefault(text string) bool {
+	users, _ := New("").parse("", text)
+	return users.byName[Default] != nil
+}
+
 func joinErrors(errs []string) error { return errors.New(strings.Join(errs, "; ")) }
 
 // replace takes the users of a file. It applies login to a default user that the file leaves open.

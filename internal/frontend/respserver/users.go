@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -63,11 +64,44 @@ func (s *Server) startUsers() error {
 	if err != nil {
 		return err
 	}
-	u.mu.persist = s.store.saveChange
-	if i := slices.IndexFunc(cfg.Changed, func(c Change) bool { return c.Name == usersRow }); i >= 0 {
-		u.withUsers(func(*acl.Users) { err = u.restoreLocked(cfg.Changed[i], cfg.Settings.Password, text) })
+	var stored Change
+	i := slices.IndexFunc(cfg.Changed, func(c Change) bool { return c.Name == usersRow })
+	if i >= 0 {
+		stored = cfg.Changed[i]
 	}
+	changedByClients := i >= 0 && !strings.HasPrefix(stored.To, fileCopyMark)
+	if changedByClients {
+		u.mu.persist = s.store.saveChange
+		u.withUsers(func(*acl.Users) { err = u.restoreLocked(stored, cfg.Settings.Password, text) })
+		return err
+	}
+	u.withUsers(func(*acl.Users) { err = u.keepDefaultLocked(stored, text, s.store.saveChange) })
+	u.mu.persist = s.store.saveChange
 	return err
+}
+
+// fileCopyMark begins stored users that no client has changed. Earlier releases skip it as a comment.
+const fileCopyMark = "# as configured\n"
+
+// keepDefaultLocked keeps the default user of the previous start if the file has lost its line, which would
+// otherwise open the port. stored is the copy that this function saved then, or zero.
+func (u *users) keepDefaultLocked(stored Change, text string, save func(Change)) error {
+	us, noPassword := u.mu.Users, checksum("")
+	reliesOnFile := u.path != "" && u.mu.password == noPassword
+	hasLine := acl.DefinesDefault(text)
+	if reliesOnFile && !hasLine && strings.HasSuffix(stored.From, noPassword) {
+		us.Restore(stored.To)
+		u.replaced = !strings.HasPrefix(stored.From, u.mu.file)
+		if err := us.LoadAtStart(u.path, text); err != nil {
+			return err
+		}
+	}
+	current := Change{usersRow, u.mu.file + u.mu.password, fileCopyMark + us.Snapshot()}
+	needsCopy := reliesOnFile && hasLine || stored != Change{}
+	if needsCopy && current != stored {
+		save(current)
+	}
+	return nil
 }
 
 // restoreLocked applies the stored users, and then any change of the startup password or of the file's text. A

@@ -22,7 +22,7 @@ error that gives the reason. ` + "`COMMAND DOCS`" + ` and [Redis' documentation]
 describe the arguments. Unless noted, replies and errors are those of Redis 7. CLUSTER, READONLY, READWRITE and
 ASKING need [--cluster](connecting.md#cluster).
 
-This page is generated from the command table by ` + "`go test ./internal/frontend/resp -write`" + `.
+<!-- This page is generated from the command table by ` + "`go test ./internal/frontend/resp -write`" + `. -->
 `
 
 // docs/commands.md matches the command table. With -write, the test regenerates it.

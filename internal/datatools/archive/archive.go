@@ -11,9 +11,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/objectstore"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
-	"github.com/distributedstorage/ds/internal/datatools/transfer"
 )
 
 const (
@@ -30,7 +30,7 @@ type Archive struct {
 	// Progress, unless nil, is called after each segment that Load, Walk or Verify has read.
 	Progress func(done, all int64)
 	// Filter selects the keys that a Point lists, and the flushes that FindFlush considers.
-	Filter transfer.Filter
+	Filter dump.Filter
 	// Behind tells FindFlush that the store may have had a flush after the newest point.
 	Behind bool
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/datatools/transfer"
+	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/changes"
 	"github.com/distributedstorage/ds/internal/test/require"
@@ -196,7 +196,7 @@ func TestFindFlushFollowsTheFilter(t *testing.T) {
 	accident := s.flush(0)
 	s.point()
 	a := open(t, s)
-	for filter, want := range map[*transfer.Filter]Mark{
+	for filter, want := range map[*dump.Filter]Mark{
 		{}: routine, {Databases: []int{0}}: accident, {Patterns: [][]byte{[]byte("x")}}: accident, {Databases: []int{2}}: {},
 	} {
 		a.Filter = *filter

@@ -8,22 +8,15 @@ import (
 	"github.com/distributedstorage/ds/internal/datatools/scratch"
 )
 
-// segmentBytes is the size of a backlog's files. Each one is freed once it has been read.
-const segmentBytes = 64 << 20
-
 // backlog keeps the part of a replication stream that has been received but not yet applied. It is on disk,
 // so the source's output buffer stays empty however slow the store is. One goroutine writes, and another
 // reads.
 type backlog struct {
-	mu            sync.Mutex
-	segments      []segment
-	arrivals      []arrival
-	read, written int64 // replication offsets
-}
+	queue *scratch.Queue
+	start int64 // the replication offset of the queue's first byte
 
-type segment struct {
-	*scratch.File
-	start, end int64 // replication offsets
+	mu       sync.Mutex
+	arrivals []arrival
 }
 
 // arrival is a time by which the bytes up to an offset had been received.
@@ -36,54 +29,35 @@ type arrival struct {
 // arrivalPrecision is the period that one arrival covers.
 const arrivalPrecision = 50 * time.Millisecond
 
-func newBacklog(offset int64) *backlog { return &backlog{read: offset, written: offset} }
+func newBacklog(offset int64) *backlog { return &backlog{queue: scratch.NewQueue(""), start: offset} }
 
 // Write implements io.Writer.
 func (b *backlog) Write(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if n := len(b.segments); n == 0 || b.written-b.segments[n-1].start >= segmentBytes {
-		f, err := scratch.New("")
-		if err != nil {
-			return 0, err
-		}
-		b.segments = append(b.segments, segment{f, b.written, b.written})
-	}
-	last := &b.segments[len(b.segments)-1]
-	n, err := last.Write(p)
-	b.written += int64(n)
-	last.end = b.written
+	n, err := b.queue.Write(p)
+	_, written := b.offsets()
 	now := time.Now()
 	if i := len(b.arrivals) - 1; i >= 0 && now.Sub(b.arrivals[i].first) < arrivalPrecision {
-		b.arrivals[i].offset, b.arrivals[i].last = b.written, now
+		b.arrivals[i].offset, b.arrivals[i].last = written, now
 	} else {
-		b.arrivals = append(b.arrivals, arrival{b.written, now, now})
+		b.arrivals = append(b.arrivals, arrival{written, now, now})
 	}
 	return n, err
 }
 
 // Read implements io.Reader. It does not wait for more bytes.
 func (b *backlog) Read(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.read == b.written {
+	if read, written := b.offsets(); read == written {
 		return 0, io.ErrUnexpectedEOF
 	}
-	if b.read == b.segments[0].end {
-		_ = b.segments[0].Close()
-		b.segments = b.segments[1:]
-	}
-	s := b.segments[0]
-	n, err := s.ReadAt(p[:min(int64(len(p)), s.end-b.read)], b.read-s.start)
-	b.read += int64(n)
-	return n, err
+	return b.queue.Read(p)
 }
 
 // offsets returns the replication offsets up to which the backlog has been read and written.
 func (b *backlog) offsets() (read, written int64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.read, b.written
+	read, written = b.queue.Offsets()
+	return b.start + read, b.start + written
 }
 
 // arrivalOf returns when the byte before an offset was received. The offsets of successive calls must rise.
@@ -96,11 +70,4 @@ func (b *backlog) arrivalOf(offset int64) time.Time {
 	return b.arrivals[0].last
 }
 
-func (b *backlog) close() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, s := range b.segments {
-		_ = s.Close()
-	}
-	b.segments, b.read = nil, b.written
-}
+func (b *backlog) close() { b.queue.Close() }

@@ -3,6 +3,7 @@ package transfer
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/datatools/archive"
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
@@ -46,12 +48,12 @@ func Backup(ctx context.Context, a Address, path string, o Options) (Result, err
 		return Result{}, err
 	}
 	removeLeftovers(filepath.Dir(target))
-	return backup(ctx, a, filepath.Dir(target), o, func(s *spool, res *Result) (err error) {
+	return backup(ctx, a, filepath.Dir(target), o, func(s contents, res *Result) (err error) {
 		if _, err := os.Stat(target); len(res.Damaged) > 0 && (err == nil || o.SetApart) {
 			target += IncompleteSuffix
 			res.ApartAs = target
 		}
-		res.Keys, res.Bytes, err = s.save(ctx, path, target)
+		res.Keys, res.Bytes, err = saveDump(ctx, s, path, target)
 		return err
 	})
 }
@@ -105,9 +107,9 @@ func BackupTo(ctx context.Context, a Address, w io.Writer, o Options) (Result, e
 
 // backupToStream writes a backup to w. The end of name selects the compression.
 func backupToStream(ctx context.Context, a Address, name string, w io.Writer, o Options) (Result, error) {
-	return backup(ctx, a, "", o, func(s *spool, res *Result) (err error) {
+	return backup(ctx, a, "", o, func(s contents, res *Result) (err error) {
 		to := &countingWriter{ctx: ctx, w: w}
-		res.Keys, err = s.write(name, to)
+		res.Keys, err = writeDump(s, name, to)
 		res.Bytes = to.n
 		return err
 	})
@@ -129,15 +131,27 @@ func (c *countingWriter) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// backup reads all keys into a spool in dir, from which save writes the output.
-func backup(ctx context.Context, a Address, dir string, o Options, save func(*spool, *Result) error) (res Result, err error) {
-	var s *spool
+// contents is all that a dump will hold, in temporary files.
+type contents interface {
+	// newWriter returns a writer of the oldest version of RDB that can hold the contents.
+	newWriter(to io.Writer) dump.Writer
+	// copyTo writes the libraries, and each key once.
+	copyTo(to dump.Writer) (keys int64, err error)
+	close()
+}
+
+// backup reads all keys into temporary files in dir, from which save writes the output.
+func backup(ctx context.Context, a Address, dir string, o Options, save func(contents, *Result) error) (res Result, err error) {
+	var s contents
 	err = withRetries(ctx, a, o, "backup", func() (err error) {
-		if s, err = newSpool(dir); err != nil {
+		s, res, err = captureSnapshot(ctx, a, dir, o)
+		if !errors.Is(err, archive.ErrNoCapture) {
 			return err
 		}
-		if res, err = readSnapshot(ctx, a, o, s); err != nil {
-			s.close()
+		cause := err
+		s, res, err = spoolSnapshot(ctx, a, dir, o)
+		if res.Held > 0 {
+			o.Note(fmt.Sprintf("the backup had to pause writes, because %v", cause))
 		}
 		return err
 	})
@@ -152,6 +166,19 @@ func backup(ctx context.Context, a Address, dir string, o Options, save func(*sp
 		o.Note(fmt.Sprintf("the backup could not be recorded in the router's metrics: %v", err))
 	}
 	return res, nil
+}
+
+// spoolSnapshot reads all keys with ordinary commands.
+func spoolSnapshot(ctx context.Context, a Address, dir string, o Options) (contents, Result, error) {
+	s, err := newSpool(dir)
+	if err != nil {
+		return nil, Result{}, err
+	}
+	res, err := readSnapshot(ctx, a, o, s)
+	if err != nil {
+		s.close()
+	}
+	return s, res, err
 }
 
 // readSnapshot fills the spool with a point-in-time snapshot of all keys.
@@ -173,7 +200,7 @@ func readSnapshot(ctx context.Context, a Address, o Options, s *spool) (res Resu
 	res.Moment = time.Now()
 	r.tracker.Close()
 	err = r.readPinned(ctx)
-	res.Damaged = r.listDamaged()
+	res.Damaged = listDamaged(r.damaged)
 	return res, err
 }
 
@@ -189,9 +216,9 @@ func recordBackup(ctx context.Context, a Address, moment time.Time) error {
 	return err
 }
 
-// save writes a temporary file beside path, verifies it and renames it. The end of name selects the
+// saveDump writes a temporary file beside path, verifies it and renames it. The end of name selects the
 // compression. The temporary name is unique, so that two backups to one path cannot mix.
-func (s *spool) save(ctx context.Context, name, path string) (keys, size int64, err error) {
+func saveDump(ctx context.Context, s contents, name, path string) (keys, size int64, err error) {
 	f, err := os.CreateTemp(filepath.Dir(path), partPattern)
 	if err != nil {
 		return 0, 0, err
@@ -200,7 +227,7 @@ func (s *spool) save(ctx context.Context, name, path string) (keys, size int64, 
 	defer remove()
 	defer context.AfterFunc(ctx, remove)() // the process may exit before a slow sync returns
 	defer f.Close()
-	if keys, size, err = s.writeVerified(ctx, name, f); err != nil {
+	if keys, size, err = writeVerified(ctx, s, name, f); err != nil {
 		return 0, 0, err
 	}
 	if err = os.Rename(f.Name(), path); err != nil {
@@ -217,9 +244,9 @@ type outputFile interface {
 }
 
 // writeVerified writes the dump to an empty file, syncs it and reads it back.
-func (s *spool) writeVerified(ctx context.Context, name string, f outputFile) (keys, size int64, err error) {
+func writeVerified(ctx context.Context, s contents, name string, f outputFile) (keys, size int64, err error) {
 	to := &countingWriter{ctx: ctx, w: f}
-	if keys, err = s.write(name, to); err != nil {
+	if keys, err = writeDump(s, name, to); err != nil {
 		return 0, 0, err
 	}
 	if err = f.Sync(); err != nil {
@@ -234,12 +261,12 @@ func (s *spool) writeVerified(ctx context.Context, name string, f outputFile) (k
 	return keys, to.n, nil
 }
 
-func (s *spool) write(name string, to io.Writer) (keys int64, err error) {
+func writeDump(s contents, name string, to io.Writer) (keys int64, err error) {
 	pack, err := dump.Compress(name, to)
 	if err != nil {
 		return 0, err
 	}
-	w := dump.NewRDB(pack, s.neededVersion(), s.dir)
+	w := s.newWriter(pack)
 	if keys, err = s.copyTo(w); err == nil {
 		err = w.Close()
 	}

@@ -22,13 +22,13 @@ func BackupToObject(ctx context.Context, a Address, to objectstore.Store, name s
 	} else if !isFree && !errors.Is(err, objectstore.ErrDenied) { // the keys may be for writing only
 		return Result{}, err
 	}
-	return backup(ctx, a, "", o, func(s *spool, res *Result) error {
+	return backup(ctx, a, "", o, func(s contents, res *Result) error {
 		f, err := scratch.New("")
 		if err != nil {
 			return err
 		}
 		defer f.Close()
-		if res.Keys, res.Bytes, err = s.writeVerified(ctx, name, f); err != nil {
+		if res.Keys, res.Bytes, err = writeVerified(ctx, s, name, f); err != nil {
 			return err
 		}
 		if len(res.Damaged) > 0 && (!isFree && replace || o.SetApart) {

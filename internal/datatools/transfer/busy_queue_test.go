@@ -38,7 +38,7 @@ func TestBackupOfBusyQueues(t *testing.T) {
 		workers.Go(func() { moveJobs(ctx, db, &moves) })
 	}
 	run(t, db, "ACL SETUSER backup on >pw ~* +@read +@connection")
-	from := transfer.Address{Host: addressOf(c).Host, User: "backup", Password: "pw"}
+	from := []transfer.Address{{Host: addressOf(c).Host, User: "backup", Password: "pw"}, addressWithoutFeed(t, c)}
 	// A backup during which no job moved is checked too, but does not count.
 	for busy, deadline := 0, time.Now().Add(5*time.Minute); busy < 3; {
 		if time.Now().After(deadline) {
@@ -46,7 +46,7 @@ func TestBackupOfBusyQueues(t *testing.T) {
 		}
 		path := filepath.Join(t.TempDir(), "b.rdb")
 		before, began := moves.Load(), time.Now()
-		require.Success(t)(transfer.Backup(t.Context(), from, path, quiet()))
+		require.Success(t)(transfer.Backup(t.Context(), from[busy%2], path, quiet()))
 		moved := moves.Load() - before
 		t.Logf("the backup took %v, during which %d jobs moved", time.Since(began), moved)
 		assertEveryJobOnce(t, path, *queueJobs)

@@ -283,7 +283,7 @@ func TestBackupFollowsPinnedCollections(t *testing.T) {
 		}
 	}
 	path := filepath.Join(t.TempDir(), "b.rdb")
-	require.Success(t)(transfer.Backup(t.Context(), addressOf(c), path, o))
+	require.Success(t)(transfer.Backup(t.Context(), addressWithoutFeed(t, c), path, o))
 	theirs, _ := startRedis(t, "--dir", filepath.Dir(path), "--dbfilename", "b.rdb")
 	if all := readAllKeys(t, theirs); all["0 string"] != "v -1ns" {
 		t.Error("the keys were not changed during the backup")

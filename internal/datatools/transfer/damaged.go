@@ -70,8 +70,8 @@ func (s *spool) putOrPad(r dump.Record, fromScan bool) error {
 }
 
 // listDamaged returns the damaged keys, sorted by database and name.
-func (r *snapshotReader) listDamaged() (keys []DamagedKey) {
-	for name, cause := range r.damaged {
+func listDamaged(causes map[keyName]string) (keys []DamagedKey) {
+	for name, cause := range causes {
 		k := DamagedKey{DB: name.db, Key: name.key, Cause: cause}
 		if !utf8.ValidString(k.Key) {
 			k.Key, k.Key64 = "", []byte(name.key)

@@ -64,8 +64,11 @@ func TestBackupLeavesOutCorruptKeys(t *testing.T) {
 		}
 		mended = true
 	}
-	res, err := transfer.Backup(t.Context(), addressOf(c), path, o)
+	res, err := transfer.Backup(t.Context(), addressWithoutFeed(t, c), path, o)
 	require.NoError(t, err)
+	fromFeed, err := transfer.Backup(t.Context(), addressOf(c), path+"2", quiet())
+	require.NoError(t, err)
+	require.Equal(t, fmt.Sprint(fromFeed.Keys, fromFeed.Damaged), fmt.Sprint(res.Keys, res.Damaged))
 	var names []string
 	for _, k := range res.Damaged {
 		names = append(names, k.Name())
@@ -77,9 +80,11 @@ func TestBackupLeavesOutCorruptKeys(t *testing.T) {
 		run(t, db, "DEL "+name)
 	}
 	want := readAllKeys(t, db)
-	run(t, db, "FLUSHALL")
-	require.Success(t)(transfer.Restore(t.Context(), addressOf(c), path, false, quiet()))
-	assertSameKeys(t, "restored", want, readAllKeys(t, db))
+	for _, path := range []string{path, path + "2"} {
+		run(t, db, "FLUSHALL")
+		require.Success(t)(transfer.Restore(t.Context(), addressOf(c), path, false, quiet()))
+		assertSameKeys(t, "restored", want, readAllKeys(t, db))
+	}
 }
 
 // The manual tells operators to delete the keys that a backup leaves out. The record of each key is corrupt

@@ -1,6 +1,10 @@
 // Package transfer implements online backup, restore and export.
 //
-// A backup reads the store while clients write to it. Client tracking reports each key that changes, and
+// A backup reads the router's change feed (capture.go), which delays no writer.
+//
+// A router up to 0.4.0 has no such dump, a user may lack the permissions, and a slow connection may not keep
+// up with the writes. The backup then uses ordinary commands (snapshot_reader.go), as follows.
+// Client tracking reports each key that changes, and
 // those keys are read again until none is left, which yields a point-in-time snapshot. CLIENT PAUSE only
 // forces this loop to converge. The largest collections are not read again: the backup takes a new DS
 // SNAPSHOT of each, and reads the last one after the loop. Function libraries are read in each round.
@@ -22,7 +26,7 @@
 //	DS_DUMPS='DIR/*.rdb' go test ./internal/datatools/transfer -run PublicDumps
 //	go test -v ./internal/datatools/transfer -run BackupOfBusyQueues -jobs 1000000
 //
-// # Cost of a backup
+// # Cost of a backup with ordinary commands
 //
 // The backup holds snapshots of collections and streams in the router, and reads them at its end, so their
 // size does not lengthen the pause. Until one is read, the servers keep the parts of it that clients

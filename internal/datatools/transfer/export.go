@@ -60,7 +60,7 @@ func ExportRDB(ctx context.Context, from Source, path string, o Options) (keys i
 		return 0, err
 	}
 	defer s.close()
-	keys, _, err = s.save(ctx, path, target)
+	keys, _, err = saveDump(ctx, s, path, target)
 	return keys, err
 }
 
@@ -71,7 +71,7 @@ func ExportRDBTo(ctx context.Context, from Source, w io.Writer, o Options) (keys
 		return 0, err
 	}
 	defer s.close()
-	if keys, err = s.write("", &countingWriter{ctx: ctx, w: w}); err != nil {
+	if keys, err = writeDump(s, "", &countingWriter{ctx: ctx, w: w}); err != nil {
 		return 0, fmt.Errorf("%w. The output is incomplete", err)
 	}
 	return keys, nil

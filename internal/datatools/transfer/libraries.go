@@ -17,15 +17,20 @@ func lacksFunctions(err error) bool {
 	return hasErrorPrefix(err, "ERR unknown command") || hasErrorPrefix(err, "ERR unknown subcommand")
 }
 
+// noteDeniedLibraries takes the outcome of FUNCTION DUMP.
+func noteDeniedLibraries(o Options, err error) {
+	if hasErrorPrefix(err, "NOPERM") {
+		o.Note(fmt.Sprintf("the backup has no function libraries, for which the user needs +function|dump: %v", err))
+	}
+}
+
 // readLibraries replaces the spool's libraries with those of the store.
 func (r *snapshotReader) readLibraries() error {
 	if r.skipsLibraries {
 		return nil
 	}
 	reply, err := r.client.Call("FUNCTION", "DUMP")
-	if hasErrorPrefix(err, "NOPERM") {
-		r.Note(fmt.Sprintf("the backup has no function libraries, for which the user needs +function|dump: %v", err))
-	}
+	noteDeniedLibraries(r.Options, err)
 	if r.skipsLibraries = hasErrorPrefix(err, "NOPERM") || lacksFunctions(err); r.skipsLibraries {
 		return nil
 	} else if err != nil {

@@ -32,7 +32,7 @@ func (r requestCounter) Write(p []byte) (int, error) {
 
 // countRequests returns the address of a proxy for a store.
 func countRequests(t *testing.T, to transfer.Address, count *atomic.Int64) transfer.Address {
-	return transfer.Address{Host: require.Serve(t, require.Listen(t), func(client net.Conn) {
+	return transfer.Address{User: to.User, Password: to.Password, Host: require.Serve(t, require.Listen(t), func(client net.Conn) {
 		if store, err := net.Dial("tcp", to.Host); err == nil {
 			go func() { _, _ = io.Copy(requestCounter{store, count}, client); store.Close() }()
 			_, _ = io.Copy(client, store)
@@ -85,7 +85,7 @@ func TestManyChangingCollections(t *testing.T) {
 	}
 	var requests atomic.Int64
 	path := filepath.Join(t.TempDir(), "b.rdb")
-	_, err := transfer.Backup(t.Context(), countRequests(t, addressOf(c), &requests), path, o)
+	_, err := transfer.Backup(t.Context(), countRequests(t, addressWithoutFeed(t, c), &requests), path, o)
 	if t.Log(requests.Load(), "requests"); err != nil || !changed || requests.Load() > maxRequests {
 		t.Fatalf("changed: %v, %d requests: %v", changed, requests.Load(), err)
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -83,8 +84,8 @@ func TestPointInTime(t *testing.T) {
 	require.NoError(t, bank.Prepare(t.Context(), addr))
 	stop := load.Background(t.Context(), func(ctx context.Context) { bank.MoveMoney(ctx, addr, 8, time.Microsecond) })
 	path := filepath.Join(t.TempDir(), "b.rdb")
-	for range 3 {
-		res, err := transfer.Backup(t.Context(), addressOf(c), path, quiet())
+	for _, from := range slices.Repeat([]transfer.Address{addressWithoutFeed(t, c), addressOf(c)}, 2) {
+		res, err := transfer.Backup(t.Context(), from, path, quiet())
 		if err != nil {
 			t.Error(err)
 			break

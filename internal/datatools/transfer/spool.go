@@ -98,7 +98,8 @@ func (s *spool) neededVersion() int {
 	return s.records.NeededVersion()
 }
 
-// copyTo writes the libraries, and each key once.
+func (s *spool) newWriter(to io.Writer) dump.Writer { return dump.NewRDB(to, s.neededVersion(), s.dir) }
+
 func (s *spool) copyTo(to dump.Writer) (keys int64, err error) {
 	if err := errors.Join(s.records.Close(), s.packed.Close(), s.overrides.Flush()); err != nil {
 		return 0, err

@@ -98,7 +98,7 @@ func TestRefusals(t *testing.T) {
 	require.Success(t)(transfer.Restore(t.Context(), addressOf(c), one, true, quiet()))
 }
 
-// A backup restarts when a database is flushed, and contains nothing from before the flush.
+// A backup with ordinary commands restarts when a database is flushed, and has nothing from before that.
 func TestFlushDuringBackup(t *testing.T) {
 	t.Parallel()
 	c := startStore(t, embed.RouterConfig{})
@@ -116,7 +116,7 @@ func TestFlushDuringBackup(t *testing.T) {
 	}
 	o.Note = func(string) { restarts++ }
 	path := filepath.Join(t.TempDir(), "b.rdb")
-	require.Success(t)(transfer.Backup(t.Context(), addressOf(c), path, o))
+	require.Success(t)(transfer.Backup(t.Context(), addressWithoutFeed(t, c), path, o))
 	if all := readBackup(t, path); len(all) != 10 || all["0 k1"] != "new" || restarts != 1 {
 		t.Errorf("the backup has %d keys, and restarted %d times", len(all), restarts)
 	}

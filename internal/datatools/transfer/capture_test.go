@@ -1,0 +1,77 @@
+package transfer_test
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/datatools/transfer"
+	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/require"
+)
+
+// addressWithoutFeed returns the address for a user whose backups need ordinary commands, as those of an
+// earlier release do.
+func addressWithoutFeed(t *testing.T, c *embedtest.Cluster) transfer.Address {
+	require.NoError(t, connect(t, c).ACLSetUser(t.Context(), "nofeed", "on", ">pw", "~?*", "+@all").Err())
+	return transfer.Address{Host: addressOf(c).Host, User: "nofeed", Password: "pw"}
+}
+
+// Two backups run at once, while a client replaces all keys in one step, again and again.
+func TestBackupPausesNoWriter(t *testing.T) {
+	t.Parallel()
+	const keys = 200
+	c := startStore(t, embed.RouterConfig{})
+	db := connect(t, c)
+	fill(t, db, keys, "first")
+	defer load.Background(t.Context(), func(ctx context.Context) {
+		for round := 0; ctx.Err() == nil; round++ {
+			var pairs []any
+			for i := range keys {
+				pairs = append(pairs, fmt.Sprint("k", i), round)
+			}
+			db.MSet(ctx, pairs...)
+		}
+	})()
+	var backups sync.WaitGroup
+	var files [2]map[string]string
+	for i := range files {
+		backups.Go(func() { files[i] = backup(t, addressOf(c)) })
+	}
+	backups.Wait()
+	for _, file := range files {
+		require.Equal(t, len(file), keys)
+		for _, value := range file {
+			require.Equal(t, value, file["0 k0"])
+		}
+	}
+	if stats := db.Info(t.Context(), "commandstats").Val(); strings.Contains(stats, "pause") || strings.Contains(stats, "scan") {
+		t.Errorf("the backups used ordinary commands:\n%s", stats)
+	}
+}
+
+// The reader stalls while clients write more than the router's backlog holds, and swap and flush databases.
+func TestBackupSurvivesAFullBacklog(t *testing.T) {
+	t.Parallel()
+	c := startStore(t, embed.RouterConfig{MaxValue: 1 << 20, LargeBudget: 2 << 20})
+	db := connect(t, c)
+	fill(t, db, 1000, strings.Repeat("old", 200))
+	last := strings.Repeat("n", 2000)
+	change := sync.OnceFunc(func() {
+		run(t, db, "MOVE k1 1", "SWAPDB 0 1", "FLUSHDB")
+		fill(t, db, 1000, last)
+		run(t, db, "DEL k0")
+	})
+	o := quiet()
+	o.Progress, o.Note = func(int64, int64) { change() }, func(text string) { t.Error(text) }
+	path := filepath.Join(t.TempDir(), "b.rdb")
+	require.Success(t)(transfer.Backup(t.Context(), addressOf(c), path, o))
+	file := readBackup(t, path)
+	require.Equal(t, len(file), 2*999)
+	require.Equal(t, file["0 k0"]+file["1 k1"]+file["0 k999"], last)
+}

@@ -1,6 +1,9 @@
 package campaign
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 // seedsWith returns the first n seeds whose plans match.
 func seedsWith(n int, match func(*Plan) bool) (seeds []uint64) {
@@ -46,4 +49,26 @@ func TestSameSeedSameTraceDurable(t *testing.T) {
 func TestSameSeedSameTraceJournal(t *testing.T) {
 	checkDeterministic(t, seedsWith(36, func(p *Plan) bool { return p.Journal == engineDurable }),
 		stateJournalCut, stateJournalTorn, stateJournalReopened, stateJournalCached, stateJournalFull)
+}
+
+// A panic that escaped the run would end the campaign before it could name the seed.
+func TestPanicInCleanupFailsTheSeed(t *testing.T) {
+	seed := seedsWith(1, func(p *Plan) bool { return p.Engine == engineDurable })[0]
+	for want, play := range map[string]func(){
+		"closeEngine":       func() {},
+		"the first failure": func() { panic("the first failure") },
+	} {
+		r := newRun(Draw(seed), true)
+		r.execute(func() {
+			r.boot()
+			r.w.Servers = append(r.w.Servers, nil)
+			play()
+		})
+		if r.out.Failure == nil || !strings.Contains(r.out.Failure.Text, want) {
+			t.Errorf("the failure is %v, want %q", r.out.Failure, want)
+		}
+		if !strings.Contains(r.out.Trace, want) {
+			t.Errorf("the trace lacks %q", want)
+		}
+	}
 }

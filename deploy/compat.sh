@@ -9,6 +9,7 @@ releases=(
 	0.1.0:63883a3e12bcc680ddb40dd4075ecf7fd0ef5720
 	0.2.0:2cb01e9eb4ee93bd8685c44e0254323f0bc78720
 	0.3.0:69527199e72b54188370612d032411c74dad9385
+	0.4.0:ebc001dc6bc0fdb8578df786ffdd0b2c3050d71b
 )
 apidiff=golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 module=github.com/distributedstorage/ds
@@ -30,7 +31,7 @@ build_release() {
 	git archive "$commit" | tar -x -C "$new"
 	(
 		cd "$new"
-		CGO_ENABLED=0 go build -trimpath -buildvcs=false -o bin/ ./services/router ./services/server
+		CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags=-w -o bin/ ./services/...
 		for package in "${packages[@]}"; do "$cache/apidiff" -w "$package/api" "$module/$package"; done
 	)
 	[ -d "$old" ] || mv "$new" "$old"
@@ -54,7 +55,7 @@ check_api() {
 # changed since the release is only compiled, because `go test ./embed/stories` runs it.
 check_stories() {
 	say "examples and stories of $release, against the current packages"
-	local programs=$work/programs-$release skip='Large|FullServers' file
+	local programs=$work/programs-$release skip='Large|FullServers' file name
 	for file in embed/stories/*_test.go; do
 		if diff -q -I '^//' -I 't.Parallel()' "$file" "$old/$file" &>/dev/null; then
 			skip+=$(sed -nE 's/^func (Test\w+).*/|^\1$/p' "$file" | tr -d '\n')
@@ -64,12 +65,20 @@ check_stories() {
 	mkdir -p "$programs/client" &&
 		cp "$old/client/example_test.go" "$programs/client" &&
 		cp -r "$old/embed/stories" "$programs" || return
-	# 0.3.0 defines commandChecker in an excluded file.
-	grep -rlE "\"$module/internal/|commandChecker" "$programs" | xargs -r rm
+	# Package require has only assertions, so the stories get a copy of it.
+	if [ -d "$old/internal/test/require" ]; then
+		cp -r "$old/internal/test/require" "$programs" &&
+			gofmt -w -r "\"$module/internal/test/require\" -> \"programs/require\"" "$programs" || return
+	fi
+	grep -rl "\"$module/internal/" "$programs" | xargs -r rm
+	# A story is also excluded if it needs a function of an excluded file.
+	for name in commandChecker expectReply wantPrefix; do
+		grep -rq "^func $name(" "$programs" || grep -rlw "$name" "$programs" | xargs -r rm
+	done
 	cp go.mod go.sum "$programs"
 	(
 		cd "$programs" && go mod edit -module programs && go work init . "$OLDPWD" &&
-			go test -vet=off -count=1 -skip "$skip" ./...
+			go test -vet=off -count=1 -skip "$skip" ./client ./stories/...
 	)
 }
 
@@ -87,7 +96,7 @@ trap 'rm -rf "$work"' EXIT
 # The tests mostly wait, so those of all releases run side by side.
 checks=()
 for entry in "${releases[@]}"; do
-	release=${entry%:*} commit=${entry#*:} old=$cache/${entry#*:}
+	release=${entry%:*} commit=${entry#*:} old=$cache/${entry/:/-}
 	[ "${1:-$release}" = "$release" ] || continue
 	[ -d "$old" ] || build_release
 	(

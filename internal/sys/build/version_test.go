@@ -1,6 +1,7 @@
 package build
 
 import (
+	"regexp"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -38,5 +39,19 @@ func TestChangelogAgrees(t *testing.T) {
 	}
 	if heading != want {
 		t.Errorf("CHANGELOG.md begins with %q, and this is %s", heading, Release)
+	}
+}
+
+// Every later heading is an earlier release, and names the commit that make compat builds.
+func TestChangelogNamesCommits(t *testing.T) {
+	changelog := string(require.ReadFile(t, "../../../CHANGELOG.md"))
+	script := string(require.ReadFile(t, "../../../deploy/compat.sh"))
+	release := regexp.MustCompile(`^(\S+) \(commit ([0-9a-f]{7})\)$`)
+	for _, section := range strings.Split(changelog, "\n## ")[2:] {
+		heading, _, _ := strings.Cut(section, "\n")
+		match := release.FindStringSubmatch(heading)
+		if match == nil || !strings.Contains(script, match[1]+":"+match[2]) {
+			t.Errorf("the heading %q does not name a release and commit of deploy/compat.sh", heading)
+		}
 	}
 }

@@ -20,8 +20,8 @@ import (
 
 // With the programs of a release in $DS_LAST_RELEASE/bin:
 //
-//	go test ./internal/test/integration -run TestSampleOfThreeRouters -write 1.2.3
-var sampleRelease = flag.String("write", "", "write the volumes of three routers as the sample of this release")
+//	go test ./internal/test/integration -run TestSampleOf -write 1.2.3
+var sampleRelease = flag.String("write", "", "write the samples of this release")
 
 const sampleKeys = 200
 
@@ -136,6 +136,10 @@ func writeGroupSample(t *testing.T, file string) {
 	sampledata.AllTypes("hinted").Write(t, db)
 	s.routersCaughtUp()
 	s.Close()
+	packSample(t, file, dir)
+}
+
+func packSample(t *testing.T, file, dir string) {
 	require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
 	// The router's ballast is incompressible and never read.
 	runTar(t, "-cJf", file, "--exclude=ballast", "--exclude=secret", "--owner=0", "--group=0", "--numeric-owner", "-C", dir, ".")

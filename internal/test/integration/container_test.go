@@ -1,0 +1,107 @@
+package integration
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/require"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+// container is the process of the one-container image: dsctl under the name redis-server, with an archive.
+type container struct {
+	*testbed.Program
+	t                *testing.T
+	binaries         testbed.Binaries
+	address, archive string
+}
+
+// startContainer starts a store on the subdirectories data and archive of dir, and waits until it serves. The
+// archive keeps all restore points, so the age of a sample does not matter.
+func startContainer(t *testing.T, b testbed.Binaries, dir string) *container {
+	t.Helper()
+	program := filepath.Join(t.TempDir(), "redis-server")
+	require.NoError(t, os.Symlink(b.Dsctl, program))
+	c := &container{t: t, binaries: b, address: testbed.FreePort().String(), archive: filepath.Join(dir, "archive")}
+	require.NoError(t, os.MkdirAll(c.archive, 0o700))
+	c.Program = &testbed.Program{Name: "redis-server", Binary: program, Dir: filepath.Join(dir, "data"), Args: []string{
+		"--appendonly", "yes", "--clients", c.address, "--ops", testbed.FreePort().String(),
+		"--archive", c.archive, "--archive-keep", "0", "--table-budget", "8MiB",
+	}}
+	require.NoError(t, c.Start())
+	t.Cleanup(func() {
+		c.Kill()
+		if t.Failed() {
+			t.Logf("%s:\n%s", b.Dsctl, c.Tail(15))
+		}
+	})
+	require.Success(t)(c.WaitForLog(t.Context(), "Ready to accept connections"))
+	return c
+}
+
+// awaitArchived writes a key to database 2, and waits until the archive has it, and so all earlier writes.
+func (c *container) awaitArchived(key string) {
+	c.t.Helper()
+	sendCommands(c.t, c.address, "SELECT 2", "SET "+key+" archived")
+	isArchived := func(ctx context.Context) (bool, string) {
+		out, err := exec.CommandContext(ctx, c.binaries.Dsctl, "export", c.archive, "--match", key).CombinedOutput()
+		return err == nil && strings.Contains(string(out), `"archived"`), string(out)
+	}
+	require.NoError(c.t, testbed.Until(c.t.Context(), 2*waitTimeout, "the archive has "+key, isArchived))
+}
+
+func runDsctl(t *testing.T, b testbed.Binaries, args ...string) {
+	t.Helper()
+	out, err := exec.CommandContext(t.Context(), b.Dsctl, append(args, "--timeout", "1m")...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s %q: %v: %s", b.Dsctl, args, err, out)
+	}
+}
+
+// restoreToNewStore restores a dump or an archive, and returns the address of the store.
+func restoreToNewStore(t *testing.T, b testbed.Binaries, source string) string {
+	t.Helper()
+	address := embedtest.New(t, embed.RouterConfig{Deadline: waitTimeout / 4, AwayAfter: waitTimeout}).Addr()
+	runDsctl(t, b, "--addr", address, "restore", source)
+	return address
+}
+
+// sendCommands sends commands on one connection. All must succeed.
+func sendCommands(t *testing.T, address string, commands ...string) {
+	t.Helper()
+	db := redis.NewClient(&redis.Options{Addr: address, PoolSize: 1, MaxRetries: -1, ReadTimeout: waitTimeout})
+	defer db.Close()
+	for _, command := range commands {
+		require.NoError(t, db.Do(t.Context(), splitCommand(command)...).Err())
+	}
+}
+
+// expectReplies checks the reply to each command, as fmt prints it.
+func expectReplies(t *testing.T, address string, database int, replies map[string]string) {
+	t.Helper()
+	db := load.PatientClient(address, database)
+	defer db.Close()
+	for command, want := range replies {
+		got, err := db.Do(t.Context(), splitCommand(command)...).Result()
+		if fmt.Sprint(got) != want {
+			t.Errorf("%s gives %v, %v, want %s", command, got, err, want)
+		}
+	}
+}
+
+func splitCommand(command string) (words []any) {
+	for word := range strings.FieldsSeq(command) {
+		words = append(words, word)
+	}
+	return words
+}

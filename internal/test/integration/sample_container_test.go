@@ -1,0 +1,104 @@
+package integration
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
+	"github.com/distributedstorage/ds/internal/test/sampledata"
+)
+
+// Each sample in testdata/containers has the directories data and archive: the volume of a store in one
+// container, and its archive, as a release left them when it was killed. The store has imported the files of
+// a Redis, which are still there, and has changed their keys since. The archive has a base, later changes,
+// and a flush of database 1. Never regenerate a sample: if this test fails, existing data cannot be opened.
+func TestSampleOfOneContainer(t *testing.T) {
+	t.Parallel()
+	if *sampleRelease != "" {
+		writeContainerSample(t, filepath.Join("testdata", "containers", *sampleRelease+".tar.xz"))
+	}
+	files, _ := filepath.Glob("testdata/containers/*.tar.xz")
+	if len(files) == 0 {
+		t.Fatal("there is no sample")
+	}
+	for _, file := range files {
+		t.Run(strings.TrimSuffix(filepath.Base(file), ".tar.xz"), func(t *testing.T) {
+			t.Parallel()
+			checkContainerSample(t, file)
+		})
+	}
+}
+
+func checkContainerSample(t *testing.T, file string) {
+	dir := t.TempDir()
+	runTar(t, "-xJf", file, "-C", dir)
+	archive := filepath.Join(dir, "archive")
+	runDsctl(t, binaries, "archive", "verify", archive)
+	checkContainerKeys(t, restoreToNewStore(t, binaries, archive))
+
+	c := startContainer(t, binaries, dir)
+	checkContainerKeys(t, c.address)
+	sampledata.LoadedScript().Check(t, sampleDatabase(t, c.address))
+	expectReplies(t, c.address, 0, map[string]string{
+		"ACL DRYRUN app GET app:1": "OK",
+		"CONFIG GET timeout":       "map[timeout:86400]",
+	})
+
+	// The archive continues, and keeps the release's restore points.
+	c.awaitArchived("continued")
+	runDsctl(t, binaries, "--addr", c.address, "restore", archive, "--before-flush", "--db", "1", "--replace")
+	expectReplies(t, c.address, 1, map[string]string{"GET flushed": "value"})
+	require.NoError(t, c.Stop())
+	runDsctl(t, binaries, "archive", "verify", archive)
+}
+
+func checkContainerKeys(t *testing.T, address string) {
+	t.Helper()
+	expectReplies(t, address, 0, map[string]string{
+		"MGET kept changed deleted appended": "[redis store <nil> redis]",
+		"EXPIRETIME kept":                    "4102444800",
+		"LRANGE jobs 0 -1":                   "[b c d]",
+		"DBSIZE":                             "4",
+	})
+	expectReplies(t, address, 1, map[string]string{"DBSIZE": "0"})
+	db := sampleDatabase(t, address)
+	sampledata.AllTypes("base").Check(t, db)
+	sampledata.AllTypes("change").Check(t, db)
+}
+
+func writeContainerSample(t *testing.T, file string) {
+	if _, err := os.Stat(file); err == nil {
+		t.Fatalf("%s exists", file)
+	}
+	old := binariesOf(lastRelease(t))
+	dir := t.TempDir()
+	writeRedisFiles(t, filepath.Join(dir, "data"))
+	c := startContainer(t, old, dir)
+	sampledata.AllTypes("base").Write(t, sampleDatabase(t, c.address))
+	runDsctl(t, old, "--addr", c.address, "archive", "stop")
+	require.NoError(t, c.Stop())
+	require.NoError(t, os.RemoveAll(c.archive)) // so that the sample's base has those keys
+
+	c = startContainer(t, old, dir)
+	c.awaitArchived("after-the-base")
+	db := sampleDatabase(t, c.address)
+	sampledata.AllTypes("change").Write(t, db)
+	sampledata.LoadedScript().Write(t, db)
+	sendCommands(t, c.address, "SET changed store", "DEL deleted", "LPOP jobs", "RPUSH jobs d",
+		"CONFIG SET timeout 86400", "ACL SETUSER app on >word ~app:* +@read",
+		"SELECT 1", "SET flushed value", "FLUSHDB")
+	c.awaitArchived("after-the-flush")
+	c.Kill()
+	packSample(t, file, dir)
+}
+
+// writeRedisFiles leaves a dump and newer append-only files in a new directory.
+func writeRedisFiles(t *testing.T, dir string) {
+	require.NoError(t, os.Mkdir(dir, 0o700))
+	socket := difftest.StartRedis(t, "--dir", dir, "--appendonly", "yes", "--appendfsync", "always")
+	sendCommands(t, socket, "MSET kept redis changed redis deleted redis", "EXPIREAT kept 4102444800",
+		"RPUSH jobs a b c", "SAVE", "SET appended redis")
+}

@@ -1,7 +1,7 @@
 # The commands of this repository. `make` without a target lists them.
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help up down demo deps test test-integration test-sim test-compat test-e2e test-kubernetes test-all lint lint-chart vulncheck
+.PHONY: help up down demo deps check test test-integration test-sim test-compat test-e2e test-kubernetes test-all lint lint-chart vulncheck
 .PHONY: redis-suite compat clients e2e chaos mixed soak processes sim fuzz planted bench screenshot images release s3-server
 
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
@@ -42,6 +42,10 @@ down: # Stops the store and keeps its volumes (VOLUMES=1 removes them)
 
 demo: images # Writes the Go sources to a temporary store while servers are killed, then verifies every replica
 	@go run ./chaos --no-build --scenario both --duration 30s --files "$$(go env GOROOT)/src"
+
+check: # Runs lint, the unit tests of changed packages, the manual's commands and 300 simulator seeds
+	@MAKEFLAGS=--no-print-directory deploy/sections.sh 'make lint' 'deploy/test.sh changed' \
+		--beside 'deploy/test.sh seeds' 'deploy/test.sh doctest'
 
 test: # Runs unit tests, in-process stores and simulator scenarios; needs only Go and git
 	@deploy/test.sh unit
@@ -100,9 +104,9 @@ redis-suite: # Runs Redis' own tests, from Debian's source package, against the 
 	source=$$(deploy/redis-source.sh) && \
 		DS_REDIS_SOURCE=$$source go test -count=1 -parallel 6 -timeout 10m -v -run RedisSuite ./internal/test/rediscompat
 
-compat: # Checks compatibility with every release: volumes, link protocol, Go packages, names
+compat: # Checks compatibility with every release: volumes, archives, backups, link protocol, Go packages, names
 	@deploy/compat.sh
-	go test -vet=off -count=1 -run 'VolumesOfAllFormats|SampleOfThreeRouters' ./embed/stories ./internal/test/integration
+	go test -vet=off -count=1 -run 'VolumesOfAllFormats|SampleOf' ./embed/stories ./internal/test/integration
 
 clients: # Runs a dozen client libraries against the store, also through failovers (make deps CLIENTS=1)
 	DS_CLIENTS=all go test -count=1 -timeout 20m -v -run Clients ./internal/test/rediscompat

@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # Runs tiers of tests; the Makefile's test targets call it, and CONTRIBUTING.md describes the tiers.
 # It installs nothing. A missing tool skips its tests with a message, and fails them when CI=true.
-# Usage: deploy/test.sh unit|integration|sim|compat|e2e...
+# A tier consists of sections, the functions section_NAME, each of which can also run by itself.
+# Usage: deploy/test.sh unit|integration|sim|compat|e2e|SECTION...
 set -euo pipefail
 cd "$(dirname "$0")/.."
-
-section() { printf '\n== %s (%d:%02d)\n' "$*" $((SECONDS / 60)) $((SECONDS % 60)); }
 
 # skip reports a part that can't run here. In CI that is a failure.
 skip() {
@@ -17,7 +16,8 @@ skip() {
 # go test skips vet here, because `make lint` runs it on everything.
 GOFLAGS="$(go env GOFLAGS) -trimpath"
 export GOFLAGS CGO_ENABLED=0
-gotest() { go test -vet=off -count=1 -timeout 20m "$@"; }
+cachedtest() { go test -vet=off -timeout 20m "$@"; }
+gotest() { cachedtest -count=1 "$@"; }
 
 # racetest is gotest with the race detector. pebblegozstd selects the compressor that Pebble uses without cgo.
 racetest() {
@@ -77,84 +77,121 @@ share_binaries() {
 	go build -buildvcs=false -ldflags=-w -o "$TEST_BINARIES/" ./services/...
 }
 
-tier_unit() {
-	section "unit tests, in-process stores, simulator scenarios, lint rules"
-	# With TEST_TOOLS=off the result does not depend on the programs that this machine has. The other tiers run
-	# the tests that need one.
-	GOGC=$gc TEST_TOOLS=off gotest "${parallel[@]}" -skip "$(tests 'large|compat')" $unit
+# With TEST_TOOLS=off the result does not depend on the programs that this machine has. The other tiers run the
+# tests that need one.
+unittest() { GOGC=$gc TEST_TOOLS=off cachedtest "${parallel[@]}" -skip "$(tests 'large|compat')" "$@"; }
+
+section_unit() { unittest -count=1 $unit; }
+
+# Go's test cache tracks the files that a test reads, but not those that its child processes read.
+starting_programs() { containing '"os/exec"|/test/(testbed|s3test)"' $unit; }
+uncached_packages() { unittest -p "$cores" -count=1 $(starting_programs); }
+cached_packages() { unittest -p "$cores" $(except "$(starting_programs)" <<<"$unit"); }
+
+# The unit tier, without the packages that have passed and have not changed since.
+section_changed() { together cached_packages uncached_packages; }
+
+doctest=./internal/test/doctest
+section_doctest() { gotest "${parallel[@]}" $doctest; }
+
+build_s3_server() { make -s --no-print-directory s3-server; }
+
+section_race() {
+	build_s3_server
+	GOGC=$gc racetest -skip "$(tests 'large|compat')" $concurrent
 }
 
 race_single_tests() { racetest -run "$(tests race)" $(with_tests race); }
 
 large_tests() {
-	gotest "${parallel[@]}" -run "$(tests large)" $(with_tests large)
-	gotest "${parallel[@]}" -skip "$(tests large)" $(marked large) $(containing 'test/difftest"' $unit | except "$concurrent")
-	gotest -tags portable ./internal/transport/netpoll
+	local status=0
+	gotest "${parallel[@]}" -run "$(tests large)" $(with_tests large) || status=1
+	gotest "${parallel[@]}" -skip "$(tests large)" $(marked large | except $doctest) \
+		$(containing 'test/difftest"' $unit | except "$concurrent") || status=1
+	gotest -tags portable ./internal/transport/netpoll || status=1
+	return "$status"
 }
 
-tier_integration() {
-	section "the S3 server, built once"
-	make -s --no-print-directory s3-server
-
-	section "race detector"
-	GOGC=$gc racetest -skip "$(tests 'large|compat')" $concurrent
-
-	section "large data, the manual's commands, deployment scripts, portable sockets"
+# Large data, deployment scripts and portable sockets.
+section_large() {
+	build_s3_server
 	share_binaries
 	together large_tests race_single_tests
+}
 
-	section "mixed faults on real processes, a short run"
+section_mixed() {
+	share_binaries
 	go run ./chaos/mixed --seed "${SEED:-1}" --duration 30s --backlog 20000
+}
 
-	section "real processes"
+section_processes() {
+	share_binaries
 	gotest "${parallel[@]}" $(marked processes)
 }
 
-tier_sim() {
-	section "2,000 simulator seeds, and the planted bugs that a few seeds catch"
-	go run ./internal/test/sim/run -quiet -seeds 2000
+section_campaign() { go run ./internal/test/sim/run -quiet -seeds 2000; }
+
+# The seeds of `make check`. They repeat neither those of the unit tier nor those of the campaign.
+section_seeds() { go run ./internal/test/sim/run -quiet -first 2001 -seeds 300; }
+
+# The planted bugs that a few seeds catch.
+section_planted() {
 	overlay=$(internal/test/planted/overlay.sh)
 	GOGC=$gc gotest -short -overlay "$overlay" -timeout 30m -run TestPlanted ./internal/test/sim ./internal/test/sim/campaign
+}
+
+section_releases() {
+	share_binaries
+	deploy/compat.sh
 }
 
 compat_packages() { racetest "${parallel[@]}" $(marked compat); }
 compat_single_tests() { racetest -run "$(tests compat)" $(with_tests compat); }
 
-tier_compat() {
-	section "earlier releases"
+# Client libraries, job queues, the browser and Prometheus.
+section_clients() {
 	share_binaries
-	deploy/compat.sh
-
-	section "client libraries, job queues, browser, Prometheus"
 	together compat_packages compat_single_tests
-
-	section "Redis' own tests"
-	if deploy/needs.sh tcl redis-tools apt; then
-		DS_REDIS_SOURCE=$(deploy/redis-source.sh)
-		DS_REDIS_SOURCE=$DS_REDIS_SOURCE gotest -parallel 6 -run RedisSuite ./internal/test/rediscompat
-	else
-		skip "Redis' own tests"
-	fi
 }
 
-tier_e2e() {
+section_redis() {
+	if ! deploy/needs.sh tcl redis-tools apt; then
+		skip "Redis' own tests"
+		return
+	fi
+	share_binaries
+	DS_REDIS_SOURCE=$(deploy/redis-source.sh)
+	DS_REDIS_SOURCE=$DS_REDIS_SOURCE gotest -parallel 6 -run RedisSuite ./internal/test/rediscompat
+}
+
+# with_images builds the images, and runs a command that needs them.
+with_images() {
 	if ! deploy/compose --check; then
 		skip "the e2e tier needs Docker"
 		return
 	fi
-	section "images"
 	deploy/images.sh
-
-	section "chaos on containers, a short run"
-	go run ./chaos --no-build --seed "${SEED:-1}" --duration "${CHAOS_DURATION:-60s}"
-
-	section "e2e suite"
-	TEST_E2E=1 gotest "${parallel[@]}" $(marked e2e)
+	"$@"
 }
 
-for tier in "${@:?name a tier: unit, integration, sim, compat or e2e}"; do
-	declare -F "tier_$tier" >/dev/null || { echo "unknown tier: $tier" >&2; exit 2; }
+section_chaos() { with_images go run ./chaos --no-build --seed "${SEED:-1}" --duration "${CHAOS_DURATION:-60s}"; }
+
+section_containers() { TEST_E2E=1 with_images gotest "${parallel[@]}" $(marked e2e); }
+
+sections=()
+for name in "${@:?name a tier: unit, integration, sim, compat or e2e}"; do
+	case $name in
+	integration) sections+=(doctest race large mixed processes) ;;
+	sim) sections+=(campaign planted) ;;
+	compat) sections+=(releases clients redis) ;;
+	e2e) sections+=(chaos containers) ;;
+	*)
+		declare -F "section_$name" >/dev/null || { echo "unknown tier or section: $name" >&2; exit 2; }
+		sections+=("$name")
+		;;
+	esac
 done
-for tier in "$@"; do
-	"tier_$tier"
-done
+if [ ${#sections[@]} -gt 1 ]; then
+	exec deploy/sections.sh "${sections[@]/#/deploy/test.sh }"
+fi
+"section_${sections[0]}"

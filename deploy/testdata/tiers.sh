@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Runs deploy/test.sh with fakes in place of go and the other scripts. It checks that every package is tested, and
-# that the failure of any one command fails the run. Usage: tiers.sh EMPTY-DIRECTORY
+# Runs deploy/test.sh with fakes in place of go and the other scripts. It checks that every package is tested, that
+# the failure of any one command fails its section, and that the tiers and .ci/run leave out no section.
+# Usage: tiers.sh EMPTY-DIRECTORY
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 export FAKES=$1 CI=true
@@ -10,7 +11,7 @@ directories() { sed -E 's,^,./,; s,/[^/]*$,,' | sort -u; }
 git ls-files '*_test.go' | directories >"$FAKES/packages"
 git grep -l 'internal/test/difftest"' -- '*_test.go' | directories >"$FAKES/need-tools"
 git grep -A1 '^//test:' -- '*_test.go' | sed -nE 's,(.*)/[^/]*-func (Test[[:alnum:]_]+).*,./\1 \2,p' >"$FAKES/declared"
-git ls-files '*_test.go' '*/doc.go' '*/main.go' deploy/test.sh | tar -c -T - | tar -x -C "$FAKES"
+git ls-files '*_test.go' '*/doc.go' '*/main.go' deploy/test.sh .ci/run | tar -c -T - | tar -x -C "$FAKES"
 cd "$FAKES"
 mkdir bin
 
@@ -30,19 +31,37 @@ chmod +x bin/go
 for script in bin/make deploy/{compat.sh,compose,images.sh,needs.sh,redis-source.sh} internal/test/planted/overlay.sh; do
 	ln -s "$FAKES/bin/go" "$script"
 done
+printf '#!/bin/sh\nprintf "%%s\\n" "$@"\n' >deploy/sections.sh # it lists the sections
+chmod +x deploy/sections.sh
 PATH=$FAKES/bin:$PATH
 
 status=0
 fail() { echo "$*" >&2; status=1; }
 
-for tier in unit integration compat sim e2e; do
-	deploy/test.sh $tier >/dev/null
-	tee -a all <log >commands
+deploy/test.sh unit integration compat sim e2e >in-tiers
+.ci/run | sed 's,^make test$,deploy/test.sh unit,' >in-ci
+rm log
+for section in $(sed -nE 's/^section_([a-z0-9_]+)\(.*/\1/p' deploy/test.sh); do
+	command="deploy/test.sh $section"
+	$command >/dev/null
+	cp log "log-$section"
+	if [[ $section != changed && $section != seeds ]]; then # these belong to make check
+		grep -qxF "$command" in-tiers || fail "no tier has the section $section"
+		cat log >>all
+	fi
+	if [ "$section" != changed ]; then
+		[ "$(grep -cxF "$command" in-ci)" = 1 ] || fail ".ci/run must run the section $section once"
+	fi
 	while IFS= read -r line; do
-		! FAIL=$line deploy/test.sh $tier >/dev/null 2>&1 </dev/null || fail "ignored failure: $line"
-	done <commands
+		! FAIL=$line $command >/dev/null 2>&1 </dev/null || fail "ignored failure: $line"
+	done <"log-$section"
 	rm log
 done
+! grep ' go test ' all | grep -v ' -count=1 ' >&2 || fail "a tier accepts cached results"
+list_tested() { grep ' go test ' "$1" | tr ' ' '\n' | grep '^\./' | sort; }
+[ "$(list_tested log-changed)" = "$(list_tested log-unit)" ] || fail "make check and make test differ in their packages"
+grep -q ' -count=1 .*\./deploy ' log-changed || fail "make check caches a package that starts programs"
+! grep -q ' -count=1 .*\./internal/kv ' log-changed || fail "make check does not cache a pure package"
 grep ' go test ' all | grep -v ' -run ' >whole-packages
 while read -r package; do
 	grep -qF " $package " whole-packages || fail "no tier tests $package"

@@ -178,22 +178,27 @@ func (p *Point) readTree(db kv.DB, key []byte, read func()) error {
 		p.trees = &tree.Reader{Cache: tree.NewCache(cfg, nil), Host: &pageSource{image: &p.image}}
 	}
 	source := p.trees.Host.(*pageSource)
+	source.cause = "a page is lost"
 	if tree.Run(read) {
 		return nil
 	}
 	p.trees = nil // its cache may hold a collection that is half open
-	return cmp.Or(source.err, error(p.describeDamage(db, key, "a page is lost")))
+	return cmp.Or(source.err, error(p.describeDamage(db, key, source.cause)))
 }
 
 // pageSource implements tree.Host for reading.
 type pageSource struct {
 	image *image
 	err   error
+	cause string // of a collection that lacks a page
 }
 
 func (s *pageSource) ReadPages(trees *tree.Reader) {
 	for _, page := range trees.Missing {
 		r, err := s.image.find(kv.Pages, page.Key())
+		if r != nil && r.Damaged {
+			s.cause = "corrupt"
+		}
 		var content []byte
 		if r != nil && r.Head.Kind == kv.Live && !r.Damaged {
 			content, err = r.cloneValue()

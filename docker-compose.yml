@@ -56,6 +56,7 @@ services:
       - DS_ANNOUNCE
       - DS_ANSWER_BUDGET
       - DS_ARCHIVE
+      - DS_ARCHIVE_FORCE_KEEP
       - DS_ARCHIVE_KEEP
       - DS_ARCHIVE_SPOOL_LIMIT
       - DS_AWAY_AFTER

@@ -188,3 +188,15 @@ tests:
       exp_annotations: {summary: "The archive has no restore point from the last minute: run dsctl status"}
   - {eval_time: 150s, alertname: ArchiveLate, exp_alerts: *late}
   - {eval_time: 6m, alertname: ArchiveLate}
+- name: an archive's disk alerts until it has room again
+  interval: 1m
+  input_series:
+  - {series: 'ds_archive_disk_low{job="ds-router"}', values: '0x4 1x4 0x20'}
+  alert_rule_test:
+  - {eval_time: 4m, alertname: ArchiveDiskLow}
+  - eval_time: 6m
+    alertname: ArchiveDiskLow
+    exp_alerts:
+    - exp_labels: {severity: ticket, job: ds-router}
+      exp_annotations: {summary: "The archive's disk is running full: run dsctl status"}
+  - {eval_time: 20m, alertname: ArchiveDiskLow}

@@ -19,6 +19,13 @@ func TestChartGivesTheArchiveOnlyToRouters(t *testing.T) {
 	require.ErrorContains(t, err, "all routers must share it")
 }
 
+func TestChartPassesOnlyAnExplicitRetention(t *testing.T) {
+	for values, want := range map[string]bool{"": false, ",archive.keep=0": true, ",archive.keep=30d": true} {
+		router := render(t, "ds", "archive.url=s3://backups/shop"+values).listPods()["StatefulSet/ds-router"]
+		require.Equal(t, strings.Contains(router.text("spec.containers.0.env"), "DS_ARCHIVE_KEEP"), want)
+	}
+}
+
 func TestChartAnnotatesTheAccountForARole(t *testing.T) {
 	account := render(t, "ds", "serviceAccount.annotations.role=archiver")["ServiceAccount/ds-store"]
 	require.Equal(t, account.text("metadata.annotations"), "map[distributedstorage/secrets:hooks role:archiver]")

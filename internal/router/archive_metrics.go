@@ -8,11 +8,14 @@ import (
 )
 
 var (
-	archiveLate   = newDesc("archive_late", "1 = the archive has no restore point from the last 60 seconds; 0 also without an archive, and for up to an hour while its first base runs without errors.")
-	archiveNewest = newDesc("archive_newest_point_seconds", "Unix time of the newest uploaded restore point; 0 = none.")
-	archiveOldest = newDesc("archive_oldest_point_seconds", "Unix time of the oldest restore point; 0 = none.")
-	archiveSpool  = newDesc("archive_spool_bytes", "Size of the segments that the archiver has not uploaded yet.")
-	archiveBase   = newDesc("archive_base_running", "1 = the archiver is copying all keys for a base.")
+	archiveLate    = newDesc("archive_late", "1 = the archive has no restore point from the last 60 seconds; 0 also without an archive, and for up to an hour while its first base runs without errors.")
+	archiveNewest  = newDesc("archive_newest_point_seconds", "Unix time of the newest uploaded restore point; 0 = none.")
+	archiveOldest  = newDesc("archive_oldest_point_seconds", "Unix time of the oldest restore point; 0 = none.")
+	archiveSpool   = newDesc("archive_spool_bytes", "Size of the segments that the archiver has not uploaded yet.")
+	archiveBase    = newDesc("archive_base_running", "1 = the archiver is copying all keys for a base.")
+	archiveBytes   = newDesc("archive_bytes", "Size of the archive; 0 = unknown.")
+	archiveGrowth  = newDesc("archive_daily_growth_bytes", "Bytes added to the archive in the last day, without deducting what retention has deleted. It is extrapolated for a younger archive.")
+	archiveDiskLow = newDesc("archive_disk_low", "1 = an archive in a directory is paused because its disk is nearly full, or will be soon.")
 )
 
 func emitArchive(to chan<- prometheus.Metric, s *health.ArchiveStatus) {
@@ -24,4 +27,7 @@ func emitArchive(to chan<- prometheus.Metric, s *health.ArchiveStatus) {
 	emit(to, archiveOldest, prometheus.GaugeValue, float64(s.Oldest)/1000)
 	emit(to, archiveSpool, prometheus.GaugeValue, float64(s.SpoolBytes))
 	emit(to, archiveBase, prometheus.GaugeValue, float64(command.BoolToInt(s.Base)))
+	emit(to, archiveBytes, prometheus.GaugeValue, float64(s.Bytes))
+	emit(to, archiveGrowth, prometheus.GaugeValue, float64(s.Growth))
+	emit(to, archiveDiskLow, prometheus.GaugeValue, float64(command.BoolToInt(s.IsDiskLow())))
 }

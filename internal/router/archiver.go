@@ -83,7 +83,15 @@ func (a *archiver) supervise(ctx context.Context, port *respserver.Server) {
 // run runs the process once.
 func (a *archiver) run(ctx context.Context, port *respserver.Server) error {
 	spool := cmp.Or(os.Getenv("DS_ARCHIVE_SPOOL"), filepath.Join(a.cfg.Data, spoolName))
-	cmd, release, err := childCommand(ctx, port.ServeTrusted, "archive", "run", "--spool="+spool, "--keep="+a.cfg.ArchiveKeep, a.cfg.Archive)
+	args := []string{"archive", "run", "--spool=" + spool}
+	if a.cfg.ArchiveKeep != "" {
+		args = append(args, "--keep="+a.cfg.ArchiveKeep)
+	}
+	if a.cfg.ArchiveForceKeep {
+		args = append(args, "--force-keep")
+	}
+	args = append(args, a.cfg.Archive)
+	cmd, release, err := childCommand(ctx, port.ServeTrusted, args...)
 	if err != nil {
 		return err
 	}

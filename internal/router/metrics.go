@@ -151,7 +151,7 @@ func (gauges) Describe(to chan<- *prometheus.Desc) {
 		hits, misses, limit, commandLatency, buildInfo, certificate, backupTime, movesLeft,
 		scrubProgress, scrubFinished, scrubUnrepaired, txnBytes, longScripts,
 		queueDepth, queueBlocked, queueLag, queuePending, queueComplete,
-		archiveLate, archiveNewest, archiveOldest, archiveSpool, archiveBase,
+		archiveLate, archiveNewest, archiveOldest, archiveSpool, archiveBase, archiveBytes, archiveGrowth, archiveDiskLow,
 	} {
 		to <- d
 	}

@@ -53,7 +53,8 @@ func (s *session) routerEndpoint() respclient.Endpoint {
 
 type archiveRunCmd struct {
 	archiveLocation
-	Keep       string `env:"DS_ARCHIVE_KEEP" placeholder:"7d" help:"How long points stay restorable, such as 36h or 30d; 0 keeps all. The default is 7d."`
+	Keep       string `env:"DS_ARCHIVE_KEEP" placeholder:"7d" help:"How long points stay restorable, such as 36h or 30d; 0 keeps all. The default is the period that the archive records, or 7d. A shorter period applies a day later."`
+	ForceKeep  bool   `help:"Apply a shorter --keep at once."`
 	Spool      string `env:"DS_ARCHIVE_SPOOL" placeholder:"DIR" help:"Directory for changes that are not uploaded yet. The default is in the user's cache directory."`
 	SpoolLimit string `env:"DS_ARCHIVE_SPOOL_LIMIT" placeholder:"1GiB" help:"Size of the spool at which the archiver stops reading changes. The default is 1GiB."`
 	NewBase    bool   `help:"Copy all keys again now, so that new restore points do not depend on a damaged segment."`
@@ -65,10 +66,14 @@ func (r *archiveRunCmd) Run(s *session) (err error) {
 	cfg.Note = func(text string) {
 		fmt.Fprintf(s.notes, "%s archive: %s\n", time.Now().UTC().Format(time.RFC3339), text)
 	}
-	var ok bool
-	if cfg.Keep, ok = parseDays(cmp.Or(r.Keep, "7d")); !ok {
-		return fmt.Errorf("--keep takes a duration such as 36h or 7d, or 0 to keep all; not %q", r.Keep)
+	if r.Keep != "" {
+		period, ok := parseDays(r.Keep)
+		if !ok {
+			return fmt.Errorf("--keep takes a duration such as 36h or 7d, or 0 to keep all; not %q", r.Keep)
+		}
+		cfg.Keep = archive.Keep{Period: &period, Force: r.ForceKeep}
 	}
+	var ok bool
 	if cfg.SpoolBytes, ok = bytesize.Parse(cmp.Or(r.SpoolLimit, "1GiB")); !ok || cfg.SpoolBytes <= 0 {
 		return fmt.Errorf("--spool-limit takes a size such as 500MiB; not %q", r.SpoolLimit)
 	}

@@ -112,10 +112,28 @@ func describeArchiveStatus(a *health.Archive, now int64) string {
 	if n := len(a.Flushes); n > 0 {
 		add(true, "last flush "+health.Span((now-a.Flushes[n-1])/1000)+" ago")
 	}
+	add(a.Bytes > 0, formatSize(a.Bytes)+" stored")
+	add(a.Growth > 0, "adds "+formatSize(a.Growth)+" a day")
+	if a.Disk != nil {
+		add(true, "room for "+formatSize(a.Disk.Room))
+	}
+	if a.Retention != nil {
+		add(true, describeRetention(a.Retention, now))
+	}
 	add(a.Base, "a base is in progress")
 	add(a.SpoolBytes > 0, formatSize(a.SpoolBytes)+" to upload")
 	add(a.Error != "", "error: "+a.Error)
 	return text
+}
+
+func describeRetention(r *health.ArchiveRetention, now int64) string {
+	switch {
+	case r.Seconds == 0:
+		return "keeps all points"
+	case r.From != 0:
+		return "keeps " + health.FormatPeriod(r.Seconds) + ", starting in " + health.Span((r.From-now)/1000)
+	}
+	return "keeps " + health.FormatPeriod(r.Seconds)
 }
 
 // formatErrorRate never rounds a rate above zero down to zero.

@@ -139,6 +139,18 @@ func TestStatusWaitsForASlowOpsPort(t *testing.T) {
 	}
 }
 
+func TestStatusOfAnArchivesSize(t *testing.T) {
+	got := describeArchiveStatus(&health.Archive{
+		Bytes: 8e6, Growth: 2e6, Disk: &health.ArchiveDisk{Room: 5e6},
+		Retention: &health.ArchiveRetention{Seconds: 36 * 3600, From: 5 * 3600_000},
+	}, 0)
+	for _, want := range []string{"8.0 MB stored", "adds 2.0 MB a day", "room for 5.0 MB", "keeps 36h, starting in 5 hours"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("%q lacks %q", got, want)
+		}
+	}
+}
+
 func TestStatusOfAnArchive(t *testing.T) {
 	got := describeArchiveStatus(&health.Archive{Location: "s3://b", Oldest: 1, Newest: 598_000, Flushes: []int64{1}, Error: "denied"}, 600_001)
 	if want := "archive: s3://b · newest point 2 seconds ago · oldest 10 minutes ago\n  last flush 10 minutes ago · error: denied"; got != want {

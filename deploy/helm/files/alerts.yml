@@ -101,3 +101,7 @@ groups:
     expr: max by (job) (max_over_time(ds_archive_late[1m])) == 1
     labels: {severity: page}
     annotations: {summary: "The archive has no restore point from the last minute: run dsctl status"}
+  - alert: ArchiveDiskLow
+    expr: max by (job) (max_over_time(ds_archive_disk_low[5m])) == 1
+    labels: {severity: ticket}
+    annotations: {summary: "The archive's disk is running full: run dsctl status"}

@@ -8,7 +8,7 @@ The value is absent after an upgrade with --reuse-values.
   {{- fail "archive.url is a directory, so all routers must share it: add a ReadWriteMany claim to router.extraVolumes and router.extraVolumeMounts" -}}
 {{- end -}}
 archive: {{ quote .url }}
-{{- if hasKey . "keep" }}
+{{- if and (hasKey . "keep") (ne (toString .keep) "") }}
 archive-keep: {{ quote .keep }}
 {{- end }}
 {{- end }}{{ end -}}

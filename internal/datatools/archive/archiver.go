@@ -21,15 +21,16 @@ type Config struct {
 	Router  respclient.Endpoint
 	Timeout time.Duration // how long a router may be silent; 0 = 5 s
 
-	Keep       time.Duration // how long points stay restorable; 0 = forever
-	Spool      string        // directory for the segments that are not uploaded yet
-	SpoolBytes int64         // the size at which the spool is full; 0 = 1 GiB
-	NewBase    bool          // take a base although none is due
+	Keep       Keep
+	Spool      string // directory for the segments that are not uploaded yet
+	SpoolBytes int64  // the size at which the spool is full; 0 = 1 GiB
+	NewBase    bool   // take a base although none is due
 
 	StopTimeout time.Duration     // how long Run continues after its context has ended; 0 = DefaultStopTimeout
 	Note        func(text string) // unless nil, it is called with messages for the operator, one at a time
 
-	checkInterval time.Duration // 0 = baseCheckInterval
+	checkInterval time.Duration                        // 0 = baseCheckInterval
+	measureDisk   func(dir string) *health.ArchiveDisk // nil = measureDisk
 }
 
 const (
@@ -48,6 +49,7 @@ type archiver struct {
 	stop   context.Context // ends when the archiver is asked to stop
 	status status
 	spool  *spool
+	volume volume
 
 	uploaded         atomic.Pointer[header] // of the last segment in the storage
 	uploadMillis     atomic.Int64           // the shorter of the last two uploads
@@ -58,6 +60,7 @@ type archiver struct {
 	conn       *respclient.Conn // nil while there is none
 	busySince  time.Time        // zero unless another connection has the feed
 	reportedAt time.Time
+	pause      error // why the feed is not read: errSpoolFull, errDiskFull or nil
 }
 
 // Run archives a store until the context ends, a client calls Stop, or a failure needs the operator. It waits
@@ -67,12 +70,16 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	if cfg.SpoolBytes = cmp.Or(cfg.SpoolBytes, 1<<30); cfg.Note == nil {
 		cfg.Note = func(string) {}
 	}
+	if cfg.measureDisk == nil {
+		cfg.measureDisk = measureDisk
+	}
 	a := &archiver{Config: cfg, stop: ctx, status: status{note: cfg.Note, report: health.Archive{Location: cfg.Store.String()}}}
 	if a.spool, err = openSpool(cfg.Spool, cfg.Store.String()); err != nil {
 		return err
 	}
 	defer a.spool.lock.Close()
 	a.wantsBase.Store(cfg.NewBase)
+	a.volume.dir = objectstore.FindDirectory(cfg.Store)
 	for {
 		stored, err := a.awaitStorage(ctx)
 		if ctx.Err() != nil {
@@ -80,7 +87,14 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		} else if err == nil {
 			err = a.continueArchive(stored)
 		}
-		if !hasCode(err, changes.CodeBusy) {
+		switch {
+		case errors.Is(err, errRemounted):
+			a.status.notef("%v, so %s is opened again", err, a.Store)
+			continue
+		case errors.Is(err, errStopped):
+			a.status.notef("%v", err)
+			return nil
+		case !hasCode(err, changes.CodeBusy):
 			a.reportFailure(ctx, err)
 			return err
 		}
@@ -100,22 +114,35 @@ func (a *archiver) awaitStorage(ctx context.Context) (*Archive, error) {
 		if err == nil {
 			err = a.resume(ctx, stored)
 		}
-		if !objectstore.IsTransient(err) || ctx.Err() != nil {
+		switch {
+		case ctx.Err() != nil:
+			return stored, err
+		case errors.Is(err, errNoRouter):
+			a.status.setOutcome(reading, err)
+		case objectstore.IsTransient(err), errors.Is(err, errUnmounted):
+			a.status.setOutcome(uploading, err)
+			a.reportFailure(ctx, err)
+		default:
 			return stored, err
 		}
-		a.status.setOutcome(uploading, err)
-		a.reportFailure(ctx, err)
 		_ = respclient.Sleep(ctx, time.Second)
 	}
 }
 
 // resume recovers the archiver's state from the archive and the spool.
 func (a *archiver) resume(ctx context.Context, stored *Archive) error {
+	a.openVolume()
 	if err := stored.findEnds(ctx); err != nil {
 		return err
 	} else if stored.tailDefect != nil {
 		return fmt.Errorf("%s can't be continued, so archive to a new prefix or directory: %w", a.Store, stored.tailDefect)
 	}
+	if stored.first == 0 && a.volume.dir != "" {
+		if err := a.checkEmptyDirectory(ctx); err != nil {
+			return err
+		}
+	}
+	a.volume.awaited = false
 	stored.first = max(stored.first, 1)
 	oldest, err := stored.findOldest(ctx)
 	if objectstore.IsTransient(err) { // old segments may be unreadable, as in cold storage; maintain reports that
@@ -123,6 +150,8 @@ func (a *archiver) resume(ctx context.Context, stored *Archive) error {
 	}
 	h := stored.newest
 	a.uploaded.Store(h)
+	a.lostBase.Store(0)
+	a.status.resetSize(h)
 	a.status.setOutcome(uploading, nil)
 	a.status.update(func(r *health.Archive) {
 		*r = health.Archive{Location: r.Location, Oldest: cmp.Or(oldest.At, h.Point.At), Newest: h.Point.At, Base: h.NextBase.First != 0}
@@ -138,7 +167,13 @@ func (a *archiver) resume(ctx context.Context, stored *Archive) error {
 func (a *archiver) continueArchive(stored *Archive) error {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(a.stop))
 	var running sync.WaitGroup
-	var uploadErr error
+	var uploadErr, volumeErr error
+	running.Go(func() {
+		volumeErr = a.watchVolume(ctx)
+		if volumeErr != nil {
+			cancel()
+		}
+	})
 	running.Go(func() {
 		if err := a.uploadAll(ctx); ctx.Err() == nil {
 			uploadErr = err
@@ -163,7 +198,7 @@ func (a *archiver) continueArchive(stored *Archive) error {
 	a.disconnect()
 	cancel()
 	running.Wait()
-	return cmp.Or(uploadErr, err)
+	return cmp.Or(volumeErr, uploadErr, err)
 }
 
 // finish uploads the rest of the spool, and returns the result of Run for the error that ended the feed. The
@@ -175,7 +210,7 @@ func (a *archiver) finish(ctx context.Context, cause error) error {
 	stopped := hasCode(cause, changes.CodeStopped)
 	if stopped {
 		_, _ = a.conn.Call("DS", "ARCHIVE", "FORGET") // a report may have followed that of Stop
-		a.status.notef("a client has stopped the archive")
+		a.status.notef("%v", errStopped)
 	}
 	for began := time.Now(); a.countSpooled() > 0 && ctx.Err() == nil && time.Since(began) < a.StopTimeout; {
 		_ = respclient.Sleep(ctx, pollInterval/5)

@@ -235,7 +235,7 @@ func TestRetention(t *testing.T) {
 	kept := old.cut(changes.Complete | changes.EndsBase)
 	old.next.Time += 2 * deletionDelay.Milliseconds()
 	old.point()
-	s.cfg.Store, s.cfg.Keep = old, time.Hour
+	s.cfg.Store, s.cfg.Keep = old, Keep{Period: new(time.Hour), Force: true}
 	s.start().await("deleted 3 segments")
 	s.awaitReport("the oldest point", func(r health.Archive) bool { return r.Oldest == kept.At })
 	v, err := open(t, old).Verify(t.Context(), time.Time{})

@@ -55,5 +55,6 @@ func (a *archiver) hasBase(h *header) bool { return h.Base.First > a.lostBase.Lo
 
 // isBaseDue reports whether to ask for a base after a segment.
 func (a *archiver) isBaseDue(h *header) bool {
-	return h.isPoint() && h.NextBase.First == 0 && (a.wantsBase.Load() || !a.hasBase(h) || h.needsBase(a.Keep))
+	keep := a.Keep.resolve(h, h.Clock).periodAt(h.Clock)
+	return h.isPoint() && h.NextBase.First == 0 && (a.wantsBase.Load() || !a.hasBase(h) || h.needsBase(keep))
 }

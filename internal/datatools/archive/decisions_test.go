@@ -110,7 +110,7 @@ func TestRetentionOutlastsAWrongClock(t *testing.T) {
 	require.Equal(t, len(open(t, s).ListRestarts(t.Context())), 0)
 	for i, clock := range []time.Time{right, ahead} {
 		s.clock = clock
-		require.Success(t)(open(t, s).deleteExpired(t.Context(), time.Hour, ahead))
+		require.Success(t)(open(t, s).deleteExpired(t.Context(), retention{Period: time.Hour}, ahead))
 		require.Equal(t, open(t, s).first, []int64{1, 4}[i])
 	}
 }

@@ -35,4 +35,7 @@
 //   - A restore verifies every checksum and link, and judges expiry by the cut's clock.
 //   - Retention counts from the newest uploaded point, so it never empties a stalled archive. It deletes
 //     whole bases, from the oldest segment on, and a day late, so that running restores can finish.
+//   - Each header records the retention, which an archiver without the setting inherits.
+//   - A base uses only the bandwidth that live changes leave (base_pacer.go).
+//   - An archive in a directory pauses before it fills the disk, and waits for its volume (volume.go).
 package archive

@@ -57,6 +57,8 @@ type header struct {
 	NextBase base  `json:"next_base,omitzero"`  // the one in progress
 	LogBytes int64 `json:"log_bytes,omitempty"` // cost of the segments after Base
 
+	Retention *retention `json:"retention,omitempty"` // nil in a segment of release 0.4.0
+
 	sum []byte
 }
 

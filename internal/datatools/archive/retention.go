@@ -17,19 +17,24 @@ const (
 	retentionInterval = 10 * time.Minute
 )
 
-// maintain reads the history for the report, and then applies the retention until the context ends.
+// maintain reads the history for the report, and then applies the retention and measures the size until
+// the context ends.
 func (a *archiver) maintain(ctx context.Context, stored *Archive) {
 	stored.retryTimeout = retryTimeout
 	history, err := stored.ReadTimeline(ctx, health.MaxArchiveMarks+2)
 	if a.status.addHistory(history); err != nil && ctx.Err() == nil {
 		a.status.notef("the status may lack earlier gaps and flushes: %v", err)
 	}
+	sizes := directorySizes{}
 	for {
 		stored.newest = a.uploaded.Load()
 		wait := retentionInterval
-		if err = a.updateOldest(ctx, stored); err == nil && a.Keep > 0 {
+		err = a.updateOldest(ctx, stored)
+		if err == nil {
 			err = a.applyRetention(ctx, stored)
 		}
+		sizeErr := a.updateSize(ctx, stored, sizes)
+		err = cmp.Or(err, sizeErr)
 		if ctx.Err() != nil {
 			return
 		} else if a.status.setOutcome(maintaining, err); err != nil {
@@ -63,7 +68,9 @@ func (a *archiver) updateOldest(ctx context.Context, stored *Archive) error {
 
 func (a *archiver) applyRetention(ctx context.Context, stored *Archive) error {
 	first := stored.first
-	kept, err := stored.deleteExpired(ctx, a.Keep, time.Now())
+	last := a.spool.last.Load()
+	keep := a.Keep.resolve(last, max(last.At, last.Clock))
+	kept, err := stored.deleteExpired(ctx, keep, time.Now())
 	if stored.first > first {
 		a.status.update(func(r *health.Archive) { r.Oldest = kept.End.At })
 		a.status.notef("deleted %d segments; the oldest restore point is %s", stored.first-first, kept.End)
@@ -73,8 +80,15 @@ func (a *archiver) applyRetention(ctx context.Context, stored *Archive) error {
 
 // deleteExpired returns the oldest base that it has kept, or zero. The archiver usually shares the router's
 // clock, so the storage's clock must agree with both before anything is deleted.
-func (a *Archive) deleteExpired(ctx context.Context, keep time.Duration, now time.Time) (base, error) {
-	kept, err := a.findKeptBase(ctx, keep, now)
+func (a *Archive) deleteExpired(ctx context.Context, keep retention, now time.Time) (base, error) {
+	findKept := func(now time.Time) (base, error) {
+		period := keep.periodAt(min(a.newest.Point.At, now.UnixMilli()))
+		if period == 0 {
+			return base{}, nil
+		}
+		return a.findKeptBase(ctx, period, now)
+	}
+	kept, err := findKept(now)
 	if err != nil || kept.First <= a.first {
 		return kept, err
 	}
@@ -84,7 +98,7 @@ func (a *Archive) deleteExpired(ctx context.Context, keep time.Duration, now tim
 		return nil
 	})
 	if err == nil && uploaded.Before(now) {
-		kept, err = a.findKeptBase(ctx, keep, uploaded)
+		kept, err = findKept(uploaded)
 	}
 	if err != nil {
 		return kept, err

@@ -67,12 +67,12 @@ func (m *memoryStore) Read(_ context.Context, name string, offset, _ int64) (io.
 
 func (m *memoryStore) List(_ context.Context, prefix string, visit func(objectstore.Object) error) error {
 	err := m.begin()
-	for name := range m.objects.Range {
+	for name, content := range m.objects.Range {
 		if err != nil {
 			break
 		} else if strings.HasPrefix(name.(string), prefix) {
 			m.listed.Add(1)
-			err = visit(objectstore.Object{Name: name.(string), Modified: cmp.Or(m.clock, time.Now())})
+			err = visit(objectstore.Object{Name: name.(string), Size: int64(len(content.(string))), Modified: cmp.Or(m.clock, time.Now())})
 		}
 	}
 	return err

@@ -123,7 +123,13 @@ func (a *archiver) openFeed(ctx context.Context) (err error) {
 // report sends the status. Archiving continues if the router refuses it.
 func (a *archiver) report() {
 	a.reportedAt = time.Now()
-	if reply, err := a.conn.Ask("DS", "ARCHIVE", "REPORT", a.status.encode(a.spool.bytes.Load())); err == nil {
+	disk := a.volume.disk.Load()
+	if disk != nil {
+		disk = new(*disk)
+		disk.Paused = errors.Is(a.pause, errDiskFull)
+	}
+	reply, err := a.conn.Ask("DS", "ARCHIVE", "REPORT", a.status.encode(a.spool.bytes.Load(), disk))
+	if err == nil {
 		a.status.setOutcome(reporting, reply.Err())
 	}
 }

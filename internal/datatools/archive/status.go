@@ -35,6 +35,8 @@ type status struct {
 	mu      sync.Mutex
 	note    func(string)
 	report  health.Archive
+	size    sizeMeter
+	expiry  string // the latest note about points that will expire
 	errors  [tasks]string
 	notedAt [tasks]time.Time
 }
@@ -73,8 +75,9 @@ func (s *status) update(change func(*health.Archive)) {
 }
 
 // addUploaded records the next segment.
-func (s *status) addUploaded(h *header, hasBase bool) {
+func (s *status) addUploaded(h *header, bytes int64, hasBase bool) {
 	s.update(func(r *health.Archive) {
+		s.size.addUploaded(h, bytes)
 		if r.Base = h.NextBase.First != 0; h.isPoint() && hasBase {
 			r.Oldest, r.Newest = cmp.Or(r.Oldest, h.At), h.At
 		}
@@ -107,9 +110,44 @@ func (s *status) addHistory(t Timeline) {
 	s.update(func(r *health.Archive) { r.Gaps, r.Flushes = append(gaps, r.Gaps...), append(flushes, r.Flushes...) })
 }
 
-func (s *status) encode(spoolBytes int64) string {
+// setRetention records the retention of the latest segment.
+func (s *status) setRetention(h *header) {
+	if h.Retention == nil {
+		return
+	}
+	s.update(func(r *health.Archive) {
+		r.Retention = h.Retention.describe(h.At)
+		expiry := r.DescribeExpiry()
+		if expiry != "" && expiry != s.expiry {
+			s.note(expiry)
+		}
+		s.expiry = expiry
+	})
+}
+
+func (s *status) resetSize(last *header) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.size = sizeMeter{last: last}
+}
+
+func (s *status) copySize() sizeMeter {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.size
+}
+
+func (s *status) correctSize(before, listing sizeMeter) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.size.correct(before, listing)
+}
+
+func (s *status) encode(spoolBytes int64, disk *health.ArchiveDisk) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.report.Bytes, s.report.Growth = s.size.read()
+	s.report.Disk = disk
 	s.report.SpoolBytes, s.report.Error = spoolBytes, cmp.Or(s.errors[:]...)
 	s.report.Flushes = slices.Compact(s.report.Flushes)
 	return s.report.Encode()

@@ -29,6 +29,10 @@ type stream struct {
 	drained bool // the last reply was short
 	asked   bool // for a base, which has not begun yet
 
+	pacer     basePacer
+	suspended bool // the last read has suspended the scan of the base
+	unpaced   bool // the router is of release 0.4.0, and can't do that
+
 	stoppingSince time.Time
 	stopAt        int64 // the router's time then, in Unix milliseconds
 }
@@ -40,6 +44,7 @@ func (a *archiver) spoolStream(ctx context.Context) error {
 		return err
 	}
 	defer writer.close()
+	writer.keep = a.Keep
 	s := &stream{archiver: a, ctx: ctx, writer: writer}
 	err = s.spoolItems()
 	if cut := s.filter.idlePoint(); cut != nil { // so that the gap begins no earlier than it must
@@ -90,11 +95,15 @@ func (s *stream) addCut(cut *changes.Cut, last bool) error {
 	if err := s.writer.addCut(cut); err != nil {
 		return err
 	}
+	spooled := s.spool.last.Load()
+	s.pacer.addSpooled(spooled.Segment, time.Now())
+	s.status.setRetention(spooled)
 	if cut.Flags&changes.Opens == 0 {
 		s.status.setOutcome(reading, nil)
 	}
 	if cut.Flags&changes.BeginsBase != 0 {
 		s.asked = false
+		s.pacer.restart()
 		s.wantsBase.Store(false)
 	}
 	return nil
@@ -112,31 +121,81 @@ func (s *stream) Read(p []byte) (int, error) {
 
 var errSpoolFull = errors.New("the spool is full (--spool-limit), so the archive may get a gap")
 
-// fill adds the next reply to s.unread, unless the spool is full. It also does the periodic work.
-func (s *stream) fill() error {
+// findPause returns why no more of the feed may be read for now, or nil.
+func (s *stream) findPause() error {
 	spooled := s.spool.bytes.Load()
-	full := spooled >= s.SpoolBytes
-	if s.drained || full {
-		_ = respclient.Sleep(s.ctx, pollInterval)
+	switch {
+	case !s.volume.hasRoom(spooled + 2*s.writer.countPending()): // the spool may be on the same disk
+		return errDiskFull
+	case spooled >= s.SpoolBytes:
+		return errSpoolFull
+	}
+	return nil
+}
+
+// isPacing reports whether a base is in progress that could delay restore points. The first one can't.
+func (s *stream) isPacing() bool {
+	last := s.spool.last.Load()
+	return !s.unpaced && last.NextBase.First != 0 && s.hasBase(last)
+}
+
+// chooseDelay returns the time to wait before the next read.
+func (s *stream) chooseDelay() time.Duration {
+	mayOvershoot := s.isPacing() && !s.suspended && s.pacer.allowance() < routerScanBytes
+	switch {
+	case s.pause != nil:
+		return pollInterval
+	case !s.drained:
+		return 0
+	case mayOvershoot:
+		return pollInterval / 10
+	}
+	return pollInterval
+}
+
+// fill adds the next reply to s.unread, unless the spool or the disk is full. It also does the periodic work.
+func (s *stream) fill() error {
+	s.pause = s.findPause()
+	delay := s.chooseDelay()
+	if delay > 0 {
+		_ = respclient.Sleep(s.ctx, delay)
 	}
 	if err := cmp.Or(s.ctx.Err(), s.checkStop()); err != nil {
 		return err
 	}
+	paused := s.pause != nil
+	if paused || s.spool.bytes.Load() <= s.SpoolBytes/2 {
+		s.status.setOutcome(spooling, s.pause)
+	}
 	if time.Since(s.reportedAt) >= reportInterval {
-		if full { // Stop removes the report, and only a read confirms it
+		if paused { // Stop removes the report, and only a read confirms it
 			known, _ := s.conn.Ask("DS", "ARCHIVE", "STATUS")
-			full = !known.IsNull()
+			paused = !known.IsNull()
 		}
 		s.report()
 	}
-	if full {
-		s.status.setOutcome(spooling, errSpoolFull)
+	if paused {
 		return s.conn.Send(new(respclient.Pipeline)) // fails if the connection has ended
-	} else if spooled <= s.SpoolBytes/2 {
-		s.status.setOutcome(spooling, nil)
+	}
+	s.pacer.advance(s.uploaded.Load().Segment, time.Now())
+	s.suspended = s.isPacing() && s.pacer.allowance() <= 0
+	err := s.readFeed()
+	if s.suspended && hasCode(err, "ERR") {
+		s.unpaced = true
+		s.status.notef("the router can't slow down a base, so restore points may be late until the base is uploaded: upgrade the router")
+		return nil
+	}
+	return err
+}
+
+// readFeed adds one reply to s.unread.
+func (s *stream) readFeed() error {
+	words := []string{"DS", "FEED", "READ", string(s.uploaded.Load().Position)}
+	if s.suspended {
+		words = append(words, "NOSCAN")
 	}
 	var reply respclient.Reply
-	read := new(respclient.Pipeline).Add("DS", "FEED", "READ", string(s.uploaded.Load().Position))
+	read := new(respclient.Pipeline).Add(words...)
 	err := s.conn.Stream(read, func(_ int, in *respclient.Reader) (err error) {
 		if reply, err = in.ReadHeader(); err != nil || reply.IsError() {
 			return err
@@ -148,6 +207,7 @@ func (s *stream) fill() error {
 		}
 		return err
 	})
+	s.pacer.read += reply.N
 	s.drained = reply.N < fullReplyBytes
 	return cmp.Or(err, reply.Err())
 }

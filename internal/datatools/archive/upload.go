@@ -41,6 +41,9 @@ func (a *archiver) upload(ctx context.Context, n int64) error {
 	}
 	defer f.Close()
 	for delay := pollInterval; ; delay = min(2*delay, maxUploadDelay) {
+		if err := a.volume.checkMount(); err != nil {
+			return err
+		}
 		err := a.create(ctx, f)
 		if errors.Is(err, ErrConflict) || err != nil && ctx.Err() != nil {
 			return err
@@ -51,7 +54,7 @@ func (a *archiver) upload(ctx context.Context, n int64) error {
 		_ = respclient.Sleep(ctx, delay)
 	}
 	a.spool.remove(f)
-	a.status.addUploaded(f.header, a.hasBase(f.header))
+	a.status.addUploaded(f.header, f.size, a.hasBase(f.header))
 	a.uploaded.Store(f.header)
 	return nil
 }

@@ -17,6 +17,7 @@ import (
 // segmentWriter turns records and cuts into the segments of a spool. After an error it can only be closed.
 type segmentWriter struct {
 	spool   *spool
+	keep    Keep
 	recent  batch
 	out     *bufio.Writer
 	encoder *zstd.Encoder
@@ -59,6 +60,12 @@ func (w *segmentWriter) writeRecent() error {
 	return nil
 }
 
+// countPending returns about the most bytes that the records since the last cut will take in a segment.
+func (w *segmentWriter) countPending() int64 {
+	written, _ := w.body.Seek(0, io.SeekCurrent) // addCut reports a failure
+	return written + int64(w.recent.bytes)
+}
+
 // addCut ends a segment.
 func (w *segmentWriter) addCut(cut *changes.Cut) error {
 	t := trailer{HasLibraries: cut.Flags&changes.HasLibraries != 0}
@@ -73,7 +80,9 @@ func (w *segmentWriter) addCut(cut *changes.Cut) error {
 	if err = cmp.Or(err, seekErr); err != nil {
 		return err
 	}
-	h := w.spool.last.Load().follow(cut, size)
+	previous := w.spool.last.Load()
+	h := previous.follow(cut, size)
+	h.Retention = new(w.keep.resolve(previous, max(h.At, h.Clock)))
 	h.BodySum = w.sum.Sum(nil)
 	if err := w.spool.add(h, io.NewSectionReader(w.body, 0, size)); err != nil {
 		return err

@@ -35,6 +35,15 @@ type directory struct {
 // NewDirectory returns the store in a directory, which the first write creates if necessary.
 func NewDirectory(root string) Store { return &directory{root: filepath.Clean(root)} }
 
+// FindDirectory returns the path of a store that is a directory, and otherwise "".
+func FindDirectory(s Store) string {
+	d, isDirectory := s.(*directory)
+	if !isDirectory {
+		return ""
+	}
+	return d.root
+}
+
 func (d *directory) String() string { return d.root }
 
 func (d *directory) path(name string) string { return filepath.Join(d.root, filepath.FromSlash(name)) }

@@ -17,6 +17,7 @@ func TestArchiveLocation(t *testing.T) {
 	r, err := parse("s3://backups/shop")
 	require.NoError(t, err)
 	require.Equal(t, r.Archive, "s3://backups/shop")
+	require.Equal(t, r.ArchiveKeep, "") // a default would replace the period that the archive records
 	require.Equal(t, strings.Contains(r.Unknown, "DS_S3"), false)
 	for _, location := range []string{"s3://", "s3:/backups", "https://backups", "s3://key:hidden@backups"} {
 		_, err := parse(location)

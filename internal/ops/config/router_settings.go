@@ -34,9 +34,10 @@ type Router struct {
 	UsersFile             string // empty = none
 	UserLines             string // the user directives of --config
 	Renamed               spec.Renamed
-	UnixSocket            string   // empty = none
-	BackupDir, DumpName   string   // for BGSAVE; no BackupDir = none
-	Archive, ArchiveKeep  string   // arguments of dsctl archive run; no Archive = none
+	UnixSocket            string // empty = none
+	BackupDir, DumpName   string // for BGSAVE; no BackupDir = none
+	Archive, ArchiveKeep  string // arguments of dsctl archive run; no Archive = none
+	ArchiveForceKeep      bool
 	QueueMetrics          []string // patterns of keys
 	ProtectedMode         bool
 	TLSPort               string // listen address; empty = none
@@ -84,8 +85,11 @@ func (r *Router) storeRows() []Setting {
 			help: "Directory to which BGSAVE writes dump.rdb."},
 		{flag: "archive", value: checked(&r.Archive, (*validator).archiveLocation), placeholder: "URL", agree: true,
 			help: "Location of a continuous backup: s3://BUCKET/PREFIX, or a directory that all routers share. The leader runs dsctl archive run, with its own DS_S3_ and AWS_ variables."},
-		{flag: "archive-keep", value: anyText(&r.ArchiveKeep), initial: "7d", agree: true,
-			help: "How long --archive keeps its restore points."},
+		{flag: "archive-keep", value: anyText(&r.ArchiveKeep), placeholder: "PERIOD",
+			agree: true, compared: func() string { return cmp.Or(r.ArchiveKeep, "7d") }, // as release 0.4.0 reports it
+			help: "How long --archive keeps its restore points: by default as long as the archive records, or 7d. 0 keeps all. A shorter period applies a day later."},
+		{flag: "archive-force-keep", value: boolean(&r.ArchiveForceKeep),
+			help: "Apply a shorter --archive-keep at once."},
 		{flag: "queue-metrics", value: checked(&r.QueueMetrics, (*validator).words), placeholder: "PATTERN,...",
 			help: "Keys whose queue depth and consumer lag are metrics, such as queue:*. Their names then appear on the ops port."},
 		{flag: "servers", value: anyText(&r.Servers), placeholder: ":7400",

@@ -26,6 +26,12 @@ type Archive struct {
 	Base       bool   `json:"base,omitempty"`  // a base is in progress
 	SpoolBytes int64  `json:"spool_bytes"`     // not uploaded yet
 	Error      string `json:"error,omitempty"` // the latest error, until the archiver has recovered from it
+
+	// These are zero while they are unknown.
+	Bytes     int64             `json:"bytes,omitempty"`  // of all segments
+	Growth    int64             `json:"growth,omitempty"` // bytes uploaded per day, measured over the last day at most
+	Retention *ArchiveRetention `json:"retention,omitempty"`
+	Disk      *ArchiveDisk      `json:"disk,omitempty"` // nil for a bucket
 }
 
 // Gap is a period without restore points. From and To are the points on either side.
@@ -66,6 +72,9 @@ func ParseArchive(text []byte) (a Archive, err error) {
 	for _, at := range a.Flushes {
 		valid = valid && ordered(0, at)
 	}
+	if a.Retention != nil {
+		valid = valid && ordered(0, a.Retention.From) && ordered(0, a.Retention.Seconds) && ordered(0, a.Retention.Former)
+	}
 	switch a.trim(); {
 	case a.Location == "":
 		return a, errors.New("it has no location")
@@ -78,6 +87,7 @@ func ParseArchive(text []byte) (a Archive, err error) {
 func (a *Archive) trim() {
 	a.Location, a.Error = printable(a.Location), printable(a.Error)
 	a.Oldest, a.SpoolBytes = min(a.Oldest, a.Newest), max(a.SpoolBytes, 0)
+	a.Bytes, a.Growth = max(a.Bytes, 0), max(a.Growth, 0)
 	a.Truncated = a.Truncated || max(len(a.Gaps), len(a.Flushes)) > MaxArchiveMarks
 	a.Gaps = a.Gaps[max(len(a.Gaps)-MaxArchiveMarks, 0):]
 	a.Flushes = a.Flushes[max(len(a.Flushes)-MaxArchiveMarks, 0):]

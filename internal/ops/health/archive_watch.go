@@ -51,6 +51,8 @@ func (w *ArchiveWatch) Report(a Archive, now int64) {
 	s := &w.status
 	if a.Location != s.Location {
 		s.Began = now
+	} else if a.Bytes == 0 { // a restarted archiver has not measured the archive yet
+		a.Bytes, a.Growth = s.Bytes, s.Growth
 	}
 	switch {
 	case s.Location == "":
@@ -106,9 +108,14 @@ func (w *ArchiveWatch) TakeRow(now int64) (row string, due bool) {
 	return string(text), true
 }
 
-// AddArchive adds the status of the archive to the report, and a problem if it is late. s may be nil.
+// AddArchive adds the status of the archive to the report, with its problems and warnings. s may be nil.
 func (r *Report) AddArchive(s *ArchiveStatus) {
-	if r.Archive = s; s == nil || !s.Late {
+	r.Archive = s
+	if s == nil {
+		return
+	}
+	r.addArchiveSpace(&s.Archive)
+	if !s.Late {
 		return
 	}
 	about := "It has no restore point yet. "

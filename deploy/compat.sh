@@ -78,7 +78,7 @@ check_stories() {
 	cp go.mod go.sum "$programs"
 	(
 		cd "$programs" && go mod edit -module programs && go work init . "$OLDPWD" &&
-			go test -vet=off -count=1 -skip "$skip" ./client ./stories/...
+			go test -vet=off -count=1 -skip "$skip" ./...
 	)
 }
 

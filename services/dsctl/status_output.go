@@ -112,6 +112,9 @@ func describeArchiveStatus(a *health.Archive, now int64) string {
 	if n := len(a.Flushes); n > 0 {
 		add(true, "last flush "+health.Span((now-a.Flushes[n-1])/1000)+" ago")
 	}
+	if len(a.Deletions) > 0 {
+		add(true, "last mass deletion "+health.Span((now-a.Deletions[len(a.Deletions)-1])/1000)+" ago")
+	}
 	add(a.Bytes > 0, formatSize(a.Bytes)+" stored")
 	add(a.Growth > 0, "adds "+formatSize(a.Growth)+" a day")
 	if a.Disk != nil {

@@ -21,7 +21,8 @@
 // or type. The first line holds for all formats, so a reader can tell a later one from damage.
 //
 // A header has the checksums of its body and of the previous header. It also names its base, the latest
-// restore point, and the previous gap and flush. So a search reads few headers, and no manifest is needed.
+// restore point, and the previous gap, flush, mass deletion and clock step. So a search reads few headers,
+// and no manifest is needed.
 //
 // # Rules
 //

@@ -47,6 +47,7 @@ func TestOnlyAnAccidentIsAMassDeletion(t *testing.T) {
 		p.Del(ctx, "session"+n)
 		p.Unlink(ctx, "cart"+n, "user"+n)
 	})
+	s.awaitReport("the deletion", func(r health.Archive) bool { return len(r.Deletions) == 1 })
 	require.NoError(t, archiver.stop())
 	timeline, err := open(t, s.bucket).ReadTimeline(ctx, 10)
 	require.NoError(t, err)

@@ -69,9 +69,11 @@ func (s *status) update(change func(*health.Archive)) {
 	change(r)
 	r.Gaps = slices.DeleteFunc(r.Gaps, func(g health.Gap) bool { return g.From < r.Oldest })
 	r.Flushes = slices.DeleteFunc(r.Flushes, func(at int64) bool { return at < r.Oldest })
+	r.Deletions = slices.DeleteFunc(r.Deletions, func(at int64) bool { return at < r.Oldest })
 	// One more than a report retains shows that it is truncated.
 	r.Gaps = r.Gaps[max(0, len(r.Gaps)-health.MaxArchiveMarks-1):]
 	r.Flushes = r.Flushes[max(0, len(r.Flushes)-health.MaxArchiveMarks-1):]
+	r.Deletions = r.Deletions[max(0, len(r.Deletions)-health.MaxArchiveMarks-1):]
 }
 
 // addUploaded records the next segment.
@@ -84,6 +86,11 @@ func (s *status) addUploaded(h *header, bytes int64, hasBase bool) {
 		if h.Flush != nil {
 			r.Flushes = append(r.Flushes, h.Flush.Before.At)
 			s.note(fmt.Sprintf("a flush follows the restore point %s", h.Flush.Before))
+		}
+		burst := &h.Deletions.Burst
+		if burst.IsMass && !slices.Contains(r.Deletions, burst.Before.At) {
+			r.Deletions = append(r.Deletions, burst.Before.At)
+			s.note(fmt.Sprintf("a mass deletion follows the restore point %s", burst.Before))
 		}
 		if h.NextBase.First > h.Segment {
 			s.note("a base has begun")
@@ -107,7 +114,15 @@ func (s *status) addHistory(t Timeline) {
 	for _, f := range t.Flushes {
 		flushes = append(flushes, f.Before.At)
 	}
-	s.update(func(r *health.Archive) { r.Gaps, r.Flushes = append(gaps, r.Gaps...), append(flushes, r.Flushes...) })
+	var deletions []int64
+	for _, d := range t.Deletions {
+		deletions = append(deletions, d.Before.At)
+	}
+	s.update(func(r *health.Archive) {
+		r.Gaps = append(gaps, r.Gaps...)
+		r.Flushes = append(flushes, r.Flushes...)
+		r.Deletions = slices.Compact(append(deletions, r.Deletions...))
+	})
 }
 
 // setRetention records the retention of the latest segment.

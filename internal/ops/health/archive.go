@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -18,9 +19,10 @@ type Archive struct {
 	Oldest int64 `json:"oldest"`
 	Newest int64 `json:"newest"`
 
-	Gaps    []Gap   `json:"gaps,omitempty"`    // oldest first
-	Flushes []int64 `json:"flushes,omitempty"` // the restore point before each flush, oldest first
-	// Truncated says that the period may have more gaps or flushes than the lists.
+	Gaps      []Gap   `json:"gaps,omitempty"`      // oldest first
+	Flushes   []int64 `json:"flushes,omitempty"`   // the restore point before each flush, oldest first
+	Deletions []int64 `json:"deletions,omitempty"` // the same for each mass deletion
+	// Truncated says that the period may have more gaps, flushes or deletions than the lists.
 	Truncated bool `json:"truncated,omitempty"`
 
 	Base       bool   `json:"base,omitempty"`  // a base is in progress
@@ -40,7 +42,7 @@ type Gap struct {
 	To   int64 `json:"to"`
 }
 
-// MaxArchiveMarks is the number of gaps, and of flushes, that a report retains.
+// MaxArchiveMarks is the number of gaps, of flushes and of deletions that a report retains.
 const MaxArchiveMarks = 50
 
 const (
@@ -69,7 +71,7 @@ func ParseArchive(text []byte) (a Archive, err error) {
 	for _, gap := range a.Gaps {
 		valid = valid && ordered(0, gap.From) && ordered(0, gap.To) // a clock may have stepped back
 	}
-	for _, at := range a.Flushes {
+	for _, at := range slices.Concat(a.Flushes, a.Deletions) {
 		valid = valid && ordered(0, at)
 	}
 	if a.Retention != nil {
@@ -88,8 +90,9 @@ func (a *Archive) trim() {
 	a.Location, a.Error = printable(a.Location), printable(a.Error)
 	a.Oldest, a.SpoolBytes = min(a.Oldest, a.Newest), max(a.SpoolBytes, 0)
 	a.Bytes, a.Growth = max(a.Bytes, 0), max(a.Growth, 0)
-	a.Truncated = a.Truncated || max(len(a.Gaps), len(a.Flushes)) > MaxArchiveMarks
+	a.Truncated = a.Truncated || max(len(a.Gaps), len(a.Flushes), len(a.Deletions)) > MaxArchiveMarks
 	a.Gaps = a.Gaps[max(len(a.Gaps)-MaxArchiveMarks, 0):]
+	a.Deletions = a.Deletions[max(len(a.Deletions)-MaxArchiveMarks, 0):]
 	a.Flushes = a.Flushes[max(len(a.Flushes)-MaxArchiveMarks, 0):]
 }
 

@@ -61,6 +61,7 @@ func (w *ArchiveWatch) Report(a Archive, now int64) {
 		s.Due = max(s.Due, min(now+archiveLateMillis, s.Began+firstBaseMillis))
 	case a.Newest == 0 && !a.Base && a.Location == s.Location: // a restarted archiver has not read the archive yet
 		a.Oldest, a.Newest, a.Gaps, a.Flushes, a.Truncated = s.Oldest, s.Newest, s.Gaps, s.Flushes, s.Truncated
+		a.Deletions = s.Deletions
 	case a.Newest != s.Newest:
 		s.Due = max(s.Due, min(a.Newest, now)+archiveLateMillis)
 	}

@@ -16,7 +16,7 @@ const archiverWait = 20 * time.Second
 // pointFlags choose a restore point of an archive.
 type pointFlags struct {
 	At          string `xor:"point" placeholder:"TIME" help:"For an archive: use the last restore point up to this time, such as 2027-01-31T14:02:07Z or --at=-10m. The default is the newest point."`
-	BeforeFlush bool   `xor:"point" help:"For an archive: use the point before the latest FLUSHALL or FLUSHDB, passing over those that deleted less than half as much as another one within a day; with --replace, you must choose then. Only the keys of --db and --match count. Without --db, restore selects the databases that were flushed."`
+	BeforeFlush bool   `xor:"point" help:"For an archive: use the point before a FLUSHALL or FLUSHDB. If several within a day deleted keys that have not come back, they are listed instead. Only the keys of --db and --match count. A restore selects only the databases that were flushed."`
 	ShiftExpiry bool   `help:"For an archive: give keys and hash fields the TTL that they had at the restore point, instead of their expiry time."`
 }
 
@@ -30,17 +30,19 @@ func (f *sourceFlags) loadPoint(s *session, store objectstore.Store, bar *phased
 	if err != nil {
 		return nil, err
 	}
-	behind := f.BeforeFlush && f.hasStore &&
+	behind := f.BeforeFlush && f.target != nil &&
 		archive.IsBehind(s.ctx, s.routerEndpoint(), s.cli.Timeout, archiverWait, store.String())
 	a, err := archive.Open(s.ctx, store)
 	if err != nil {
 		return nil, err
 	}
 	a.Filter, a.Behind, a.Progress = f.filter(), behind, bar.showSegments
+	f.archive, f.location = a, store.String()
 	mark, err := f.findPoint(s, a, at, bar.note)
 	if err != nil {
 		return nil, err
 	}
+	f.point = mark
 	a.Filter = f.filter() // findPoint may have selected databases
 	bar.note(fmt.Sprintf("using the restore point %s (%s ago)", mark, formatAge(mark)))
 	p, err := a.Load(s.ctx, mark)
@@ -69,80 +71,15 @@ func (f *sourceFlags) findPoint(s *session, a *archive.Archive, at time.Time, no
 		return a.FindAt(s.ctx, at)
 	} else if !f.BeforeFlush {
 		if t, _ := a.ReadTimeline(s.ctx, 1); len(t.Flushes) > 0 && t.Newest.Time().Sub(t.Flushes[0].Before.Time()) < 24*time.Hour {
-			note(fmt.Sprintf("the archive has a %s: %s undoes that, but lacks all later writes", describeFlush(t.Flushes[0]), formatUndoFlags(t.Flushes[0])))
+			note(fmt.Sprintf("the archive has a %s: restore --missing %s undoes that", describeFlush(t.Flushes[0]), formatUndoFlags(t.Flushes[0], nil)))
 		}
 		restarts := a.ListRestarts(s.ctx)
 		for _, m := range restarts[:min(len(restarts), 3)] {
-			note(fmt.Sprintf("archiving had to start over after %s. If the store lost keys then, use --at %s", m, m))
+			note(fmt.Sprintf("archiving had to start over after %s. If the store lost keys then, use --at %s, and restore with --missing", m, m))
 		}
 		return a.Latest()
 	}
-	c, err := a.FindFlush(s.ctx)
-	if err == nil && f.hasStore {
-		err = f.checkUndo(s, a, c, note)
-	}
-	if err != nil {
-		return archive.Mark{}, err
-	}
-	note("undoing the " + describeFlush(c.Flush))
-	if emptied := c.ListEmptied(); f.hasStore && f.DB == nil && emptied != nil {
-		f.DB = emptied
-		note(fmt.Sprintf("the other databases stay as they are; --at %s selects them too", c.Before))
-	}
-	if newest, _ := a.Latest(); time.Since(newest.Time()) > time.Minute {
-		note(fmt.Sprintf("the archive ends at %s. If you mean a flush after that, leave out --before-flush", newest))
-	}
-	if c.InGap {
-		note("the writes between the start of that gap and the flush are not in the archive")
-	}
-	if n := len(c.Later); n > 0 {
-		note(fmt.Sprintf("later flushes (%d) deleted much less; %s undoes the last one", n, formatUndoFlags(c.Later[n-1])))
-	}
-	if c.Earlier != nil && c.Earlier.Before != c.Before {
-		note(fmt.Sprintf("%s undoes the previous flush", formatUndoFlags(*c.Earlier)))
-	}
-	return c.Before, nil
-}
-
-// checkUndo fails if undoing a flush could overwrite keys that the user does not mean.
-func (f *sourceFlags) checkUndo(s *session, a *archive.Archive, c archive.FlushChoice, note func(string)) error {
-	candidates := []archive.FlushChoice{c}
-	if n := len(c.Later); n > 0 {
-		candidates = append(candidates, archive.FlushChoice{Flush: c.Later[n-1]})
-	}
-	for _, c := range candidates {
-		swapped, err := a.ListSwappedIn(s.ctx, c)
-		if err != nil {
-			return err
-		}
-		for _, db := range swapped {
-			note(fmt.Sprintf("the archive has a %s, but SWAPDB has since moved other keys to database %d", describeFlush(c.Flush), db))
-		}
-		if len(swapped) > 0 && f.overwrites {
-			return fmt.Errorf("--replace could overwrite keys that were not flushed. Swap the databases back first, "+
-				"or use %s in place of --before-flush to overwrite them", formatUndoFlags(c.Flush))
-		}
-	}
-	switch {
-	case !f.overwrites:
-	case len(candidates) > 1:
-		return fmt.Errorf("the latest flush deleted much less than an earlier one, so --replace needs a choice. "+
-			"In place of --before-flush, use %s for the latest, or %s for the larger one. To undo both, run them in that order",
-			formatUndoFlags(candidates[1].Flush), formatUndoFlags(c.Flush))
-	case a.Behind && c.Databases != nil:
-		return fmt.Errorf("the archive is behind the store, so it may lack a SWAPDB after the flush. "+
-			"If there was none, use %s in place of --before-flush", formatUndoFlags(c.Flush))
-	}
-	return nil
-}
-
-// formatUndoFlags names the time, because --before-flush may choose a larger flush.
-func formatUndoFlags(f archive.Flush) string {
-	flags := "--at " + f.Before.String()
-	for _, db := range f.Databases {
-		flags += fmt.Sprint(" --db ", db)
-	}
-	return flags
+	return f.findFlush(s, a, note)
 }
 
 // noteArchiverFailure warns, above all, of a replacement store that still has the setting of the lost one.

@@ -70,7 +70,7 @@ func TestArchiveUndoesAFlush(t *testing.T) {
 	large := strings.Repeat("0123456789", 300_000)
 	require.NoError(t, s.db.Set(ctx, "large", large, time.Hour).Err())
 	expiry := s.db.PExpireTime(ctx, "large").Val()
-	difftest.Transcript(t, s.addr, "FLUSHALL", "SET later 1", "FLUSHALL")
+	difftest.Transcript(t, s.addr, "FLUSHALL", "SET large 1", "FLUSHALL")
 	s.awaitListed("flush after", 2)
 	s.expect(exitOK, "later flushes (1)", "restore", s.dir, "--before-flush")
 	data.Check(t, s.db)
@@ -121,15 +121,11 @@ func TestUndoingFlushdbSparesOtherDatabases(t *testing.T) {
 	s.expect(exitOK, "3 keys restored", "restore", s.dir, "--before-flush", "--replace")
 	expectValues("after")
 
-	// A FLUSHALL that prepares for the restore makes it complete.
+	// Of these three flushes, the first is undone.
 	difftest.Transcript(t, s.addr, "FLUSHDB", "FLUSHALL")
-	s.expect(exitOK, "4 keys restored", "restore", s.dir, "--before-flush")
-	expectValues("after")
-
-	// A guess between two flushes overwrites nothing.
-	difftest.Transcript(t, s.addr, "SELECT 1", "FLUSHDB")
-	s.expect(exitFailed, "--db 1 for the latest", "restore", s.dir, "--before-flush", "--replace")
+	s.expect(exitFailed, "2 flushes within a day", "restore", s.dir, "--before-flush")
 	s.expect(exitOK, "1 keys restored", "restore", s.dir, "--before-flush", "--replace", "--db", "1")
+	s.expect(exitOK, "3 keys restored\n", "restore", s.dir, "--before-flush", "--replace", "--db", "0", "--db", "1")
 	expectValues("after")
 }
 
@@ -151,12 +147,15 @@ func TestUndoingFlushdbSparesASwappedDatabase(t *testing.T) {
 	c, err := a.FindFlush(t.Context())
 	require.NoError(t, err)
 	a.Behind = true
-	err = (&sourceFlags{overwrites: true}).checkUndo(&session{ctx: t.Context()}, a, c, func(string) {})
+	err = (&sourceFlags{target: &targetFlags{Replace: true}}).checkUndo(&session{ctx: t.Context()}, a, c, nil)
 	require.ErrorContains(t, err, "behind the store", "--db 0")
+	c.Pending = true
+	err = (&sourceFlags{target: &targetFlags{Missing: true}}).checkUndo(&session{ctx: t.Context()}, a, c, nil)
+	require.ErrorContains(t, err, "name them with --db")
 
 	// The swap concerns only the smaller of two flushes.
-	difftest.Transcript(t, s.addr, "MSET b 1 c 1", "FLUSHALL", "SET a tiny", "FLUSHDB", "SELECT 1", "SET a live", "SWAPDB 0 1")
-	s.expect(exitFailed, "Swap the databases back first", "restore", s.dir, "--before-flush", "--replace")
+	difftest.Transcript(t, s.addr, "MSET b 1 c 1", "FLUSHALL", "SET tiny 1", "FLUSHDB", "SELECT 1", "SET a live", "SWAPDB 0 1")
+	s.expect(exitFailed, "--db 0 --to-db FREE_DATABASE", "restore", s.dir, "--before-flush", "--replace")
 }
 
 //test:large
@@ -165,10 +164,10 @@ func TestAdviceUndoesTwoFlushes(t *testing.T) {
 	s := startArchivedStore(t)
 	difftest.Transcript(t, s.addr, "MSET a flushed b 1 c 1", "FLUSHDB", "SELECT 1", "SET balance between", "FLUSHALL")
 	_, notes, _ := dsctl(s.addr, "restore", s.dir, "--before-flush", "--replace", "--timeout", "1m")
-	advice := regexp.MustCompile(`use (.*) for the latest, or (.*) for the larger one. To undo both`).FindStringSubmatch(notes)
-	require.Equal(t, len(advice), 3)
-	for _, flags := range advice[1:] {
-		s.expect(exitOK, "keys restored", append([]string{"restore", s.dir, "--replace"}, strings.Fields(flags)...)...)
+	advice := regexp.MustCompile(`dsctl (restore .*) --addr`).FindAllStringSubmatch(notes, -1)
+	require.Equal(t, len(advice), 2)
+	for _, command := range advice {
+		s.expect(exitOK, "keys restored", strings.Fields(strings.ReplaceAll(command[1], "'", ""))...)
 	}
 	got := difftest.Transcript(t, s.addr, "GET a", "SELECT 1", "GET balance")
 	require.Equal(t, strings.Contains(got[0], "flushed") && strings.Contains(got[2], "between"), true)

@@ -3,18 +3,27 @@ package main
 import (
 	"errors"
 	"fmt"
+	"time"
 
+	"github.com/distributedstorage/ds/internal/datatools/archive"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
 type restoreCmd struct {
-	File    string       `arg:"" type:"verbatim" help:"A Redis dump (RDB) or JSON Lines, optionally compressed, or an archive; as a path or s3://BUCKET/PATH. - reads standard input."`
+	File string `arg:"" type:"verbatim" help:"A Redis dump (RDB) or JSON Lines, optionally compressed, or an archive; as a path or s3://BUCKET/PATH. - reads standard input."`
+	targetFlags
+	sourceFlags
+}
+
+// targetFlags say how restore treats the store.
+type targetFlags struct {
 	Missing bool         `xor:"mode" help:"Restore only the keys that the store lacks, and change no others. Clients can keep working."`
 	Replace bool         `xor:"mode" help:"Allow a store that is not empty, and overwrite keys that also exist in the file. Their later writes are lost."`
 	ToDB    databaseList `name:"to-db" placeholder:"N" help:"Write the keys to this database, beside the live ones, and restore no function libraries. The keys must come from one database."`
 	DryRun  bool         `help:"Run the checks, and count the keys that would be written and overwritten, but change nothing."`
-	sourceFlags
+
+	DeletedBy string `placeholder:"TIME" help:"With --missing and --at: restore only the keys that were gone at this time, when the accident had ended. Keys that clients deleted afterwards, such as finished jobs, stay deleted."`
 }
 
 // Run restores a file or a restore point. The exit status is 1 if a filter selects nothing.
@@ -22,40 +31,60 @@ func (r *restoreCmd) Run(s *session) error {
 	if len(r.ToDB) > 1 {
 		return errors.New("--to-db takes one database. Nothing was restored")
 	}
+	if r.DeletedBy != "" && (!r.Missing || r.At == "") {
+		return errors.New("--deleted-by needs --missing and --at. Nothing was restored")
+	}
+	deletedBy, err := parseMoment("--deleted-by", r.DeletedBy, time.Now())
+	if err != nil {
+		return fmt.Errorf("%w. Nothing was restored", err)
+	}
 	bar := newPhasedProgress(s.notes)
 	defer bar.end()
-	r.hasStore, r.overwrites = true, r.Replace
+	r.target = &r.targetFlags
 	from, advice, err := r.openSource(s, r.File, bar)
 	if err != nil {
 		return fmt.Errorf("%w. Nothing was restored%s", err, advice)
 	}
 	defer from.Close()
+	policy := r.choosePolicy(s)
+	if r.DeletedBy != "" {
+		after, err := r.loadLaterPoint(s, deletedBy)
+		if err != nil {
+			return fmt.Errorf("--deleted-by: %w. Nothing was restored", err)
+		}
+		defer after.Close()
+		policy.Survived = func(db int, key string) (bool, error) { return hasIntactKey(after, db, key) }
+	}
 	o := r.options(bar)
 	o.DryRun = r.DryRun
-	res, err := transfer.RestoreFrom(s.ctx, s.address(), from, r.choosePolicy(), o)
+	res, err := transfer.RestoreFrom(s.ctx, s.address(), from, policy, o)
 	bar.end()
 	if err != nil {
 		return err
 	}
-	if o.Filter.IsSet() && res.Keys+res.Expired+res.Kept == 0 && s.status == exitOK {
+	if o.Filter.IsSet() && res.Keys+res.Expired+res.Kept+res.DeletedLater == 0 && s.status == exitOK {
 		bar.note("no key in " + from.Name + " is selected: check --match and --db")
 		s.status = exitNo
 	}
 	if res.Unmerged > 0 {
 		bar.note(describeUnmerged(res))
 	}
-	if r.isArchive && res.Expired > 0 && !r.ShiftExpiry {
+	if policy.FromArchive && res.Expired > 0 && !r.ShiftExpiry {
 		bar.note("keys that have expired since the restore point are left out. --missing --shift-expiry restores them: " +
 			"use it with a --match that selects no locks")
 	}
-	if r.isArchive {
+	if policy.FromArchive {
 		noteArchiverFailure(s, bar.note)
 	}
 	return s.show(res, func() { fmt.Fprintln(s.out, summarizeRestore(res)) })
 }
 
-func (r *restoreCmd) choosePolicy() transfer.Policy {
-	p := transfer.Policy{FromArchive: r.isArchive, KeepLibraries: r.BeforeFlush}
+func (r *restoreCmd) choosePolicy(s *session) transfer.Policy {
+	p := transfer.Policy{FromArchive: r.archive != nil, KeepLibraries: r.BeforeFlush}
+	if r.BeforeFlush { // a flush deletes no library, so only a replacement store needs them
+		report := archive.FetchReport(s.ctx, s.routerEndpoint(), s.cli.Timeout)
+		p.SkipLibraries = report.Location == r.location && report.Newest != 0
+	}
 	switch {
 	case r.Missing:
 		p.Mode = transfer.KeepExisting
@@ -68,8 +97,28 @@ func (r *restoreCmd) choosePolicy() transfer.Policy {
 	return p
 }
 
+// loadLaterPoint downloads the selected keys at a time after the restore point.
+func (r *restoreCmd) loadLaterPoint(s *session, at time.Time) (*archive.Point, error) {
+	mark, err := r.archive.FindAt(s.ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	if mark.Segment <= r.point.Segment {
+		return nil, fmt.Errorf("its restore point %s is not after that of --at", mark)
+	}
+	return r.archive.Load(s.ctx, mark)
+}
+
+func hasIntactKey(p *archive.Point, db int, key string) (bool, error) {
+	record, err := p.Get(db, key)
+	if errors.As(err, new(archive.DamagedKey)) {
+		return false, nil
+	}
+	return record != nil, err
+}
+
 func describeUnmerged(res transfer.Restored) string {
-	text := "these collections exist and stay as they are. If one was deleted and clients have created it again, " +
+	text := "these collections stay as they are. If one was deleted and clients have created it again, " +
 		"it still lacks its old members, which --match KEY --to-db N restores beside it:"
 	for _, u := range res.UnmergedKeys {
 		text += fmt.Sprintf("\n  the %s %.200q in database %d", u.Type, u.Key, u.DB)
@@ -98,7 +147,7 @@ func summarizeRestore(res transfer.Restored) string {
 		n    int64
 		what string
 	}{
-		{res.Kept, "existing keys kept"},
+		{res.Kept, "existing keys kept"}, {res.DeletedLater, "left out because they were deleted later"},
 		{res.Libraries, "function libraries " + verb}, {res.Expired, "already expired"}, {skipped, "of other types skipped"}, {res.Functions, "function libraries skipped"},
 		{res.Evicted, "keys evicted during the restore (maxmemory)"}, {res.Existing, "keys of the store would be overwritten"},
 	} {

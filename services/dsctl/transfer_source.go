@@ -30,9 +30,11 @@ type sourceFlags struct {
 	pointFlags
 	bucketFlags
 
-	hasStore   bool // the command uses --addr
-	overwrites bool // and may replace the store's keys
-	isArchive  bool // set by openSource
+	target  *targetFlags     // nil for an export
+	archive *archive.Archive // set by openSource, unless the source is a dump
+	point   archive.Mark     // in that archive
+	// location is the archive's, in the form in which a router reports it.
+	location string
 }
 
 // patternList keeps every byte of each value, also commas and backslashes.
@@ -121,9 +123,8 @@ func (f *sourceFlags) openPoint(s *session, location string, bar *phasedProgress
 	}
 	p, err := f.loadPoint(s, store, bar)
 	if err != nil {
-		return from, "", err
+		return from, f.listCandidates(s, err), err
 	}
-	f.isArchive = true
 	open := func(context.Context) (dump.Reader, error) { return p.Open() }
 	return transfer.Source{Name: p.String(), Open: open, Close: func() { _ = p.Close() }}, "", nil
 }

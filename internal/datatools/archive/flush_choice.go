@@ -1,87 +1,121 @@
 package archive
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // These limit the flushes that FindFlush compares with the latest one.
 const (
-	flushWindow                          = 24 * time.Hour
-	maxComparedFlushes, maxComparedBases = 2000, 3
+	flushWindow        = 24 * time.Hour
+	maxComparedFlushes = 2000
 )
 
 // FlushChoice is the result of FindFlush.
 type FlushChoice struct {
 	Flush
-	Later   []Flush // each has deleted less than half as much as the largest
-	Earlier *Flush  // the previous one, if any
+	// Pending means that the archive ends just before the flush, and so does not know its databases.
+	Pending bool
+	// Later has the later flushes that no restore has undone. Clients have written their keys again, or this
+	// flush deleted them too.
+	Later []Loss
 }
 
-// ListEmptied returns the databases that undoing the flush must restore; none means all. A later FLUSHALL has
-// emptied the others too, perhaps to prepare for the restore.
-func (c FlushChoice) ListEmptied() (databases []int) {
-	if slices.ContainsFunc(c.Later, func(f Flush) bool { return f.Databases == nil }) {
-		return nil
+// AmbiguousFlushes is the error for several flushes that are not undone, in the order of time.
+type AmbiguousFlushes []Loss
+
+func (e AmbiguousFlushes) Error() string {
+	return fmt.Sprintf("%d flushes within a day deleted keys that have not come back", len(e))
+}
+
+// ListEmptied returns those of the selected databases that the flush has emptied. In both, none means all.
+// The flush must affect a selected database.
+func (f Flush) ListEmptied(selected []int) (databases []int) {
+	if f.Databases == nil {
+		return selected
 	}
-	for _, db := range c.Databases {
-		databases = append(databases, int(db))
+	for _, db := range f.Databases {
+		if len(selected) == 0 || slices.Contains(selected, int(db)) {
+			databases = append(databases, int(db))
+		}
 	}
 	return databases
 }
 
-// FindFlush returns the flush that a user most likely wants to undo. An accident is often followed by
-// further flushes, not least to empty the store for the restore. So among the flushes of the day up to the
-// latest, it chooses the last one that deleted at least half as much as the largest. Only the keys that pass
-// the filter count.
+// FindFlush returns the flush to undo, among those of the day up to the latest. It returns AmbiguousFlushes
+// if keys that another one has deleted would still be missing. Only the keys that pass the filter count.
 func (a *Archive) FindFlush(ctx context.Context) (c FlushChoice, err error) {
 	if err := a.awaitCut(ctx, time.Now()); err != nil {
 		return c, err
 	} else if _, err := a.Latest(); err != nil {
 		return c, err
 	}
-	flushes, earlier, err := a.listRecentFlushes(ctx)
+	flushes, err := a.listRecentFlushes(ctx)
 	if err != nil {
 		return c, err
 	}
+	latest := flushes[len(flushes)-1]
+	mayLackFlush := a.Behind && latest.Before != a.newest.Point
+	c.Flush = latest
+	if len(flushes) > 1 || mayLackFlush {
+		c, err = a.compareFlushes(ctx, flushes, mayLackFlush)
+	}
+	c.Pending = a.newest.BeforeFlush && c.Before == latest.Before
+	return c, err
+}
+
+func (a *Archive) compareFlushes(ctx context.Context, flushes []Flush, mayLackFlush bool) (c FlushChoice, err error) {
 	known := len(flushes)
-	if a.Behind && flushes[known-1].Before != a.newest.Point {
+	if mayLackFlush {
 		flushes = append(flushes, Flush{Before: a.newest.Point}) // to see whether it would be chosen
 	}
-	i := len(flushes) - 1
-	if flushes[0].Before != flushes[i].Before {
-		losses, err := a.measureLosses(ctx, flushes)
-		if err != nil {
-			return c, fmt.Errorf("the recent flushes can't be compared, so choose one from dsctl archive list with --at: %w", err)
-		}
-		for largest := slices.Max(losses); 2*losses[i] < largest; {
-			i--
+	t, err := a.trackLosses(ctx, flushes)
+	if err != nil {
+		return c, fmt.Errorf("the recent flushes can't be compared, so choose one from dsctl archive list, with --at and --missing: %w", err)
+	}
+	chosen := chooseLoss(t.losses)
+	if chosen == known {
+		return c, fmt.Errorf("the archive is behind the store, so it may lack the flush. With --missing, "+
+			"choose --at %s, its newest point, or --at %s, before its latest flush", a.newest.Point, flushes[known-1].Before)
+	}
+	t.losses = t.losses[:known]
+	if !t.coversOthers(chosen) {
+		return c, AmbiguousFlushes(slices.DeleteFunc(t.losses, func(l Loss) bool { return !l.isOpen() }))
+	}
+	later := slices.DeleteFunc(t.losses[chosen+1:], func(l Loss) bool { return l.Missing+l.altered == 0 })
+	return FlushChoice{Flush: flushes[chosen], Later: later}, nil
+}
+
+// chooseLoss returns the index of the likeliest accident. Further flushes often follow one, so it is the last
+// open flush that deleted at least half as much as the largest, or else the last that deleted anything.
+func chooseLoss(losses []Loss) int {
+	var largest int64
+	for _, l := range losses {
+		if l.isOpen() {
+			largest = max(largest, l.items)
 		}
 	}
-	if i == known {
-		return c, fmt.Errorf("the archive is behind the store, so it may lack the flush: choose --at %s, its newest point, or --at %s, before its latest flush",
-			a.newest.Point, flushes[i-1].Before)
-	} else if i > 0 {
-		earlier = &flushes[i-1]
+	allUndone := largest == 0
+	for i, l := range slices.Backward(losses) {
+		if l.isOpen() && 2*l.items >= largest || allUndone && l.Keys > 0 {
+			return i
+		}
 	}
-	return FlushChoice{flushes[i], flushes[i+1 : known], earlier}, nil
+	return len(losses) - 1
 }
 
 // ListSwappedIn returns the selected databases that a flush has emptied, and that SWAPDB has since replaced
 // with one that it has spared. Undoing the flush would write among those keys.
-func (a *Archive) ListSwappedIn(ctx context.Context, c FlushChoice) (databases []kv.DB, err error) {
-	before, err := a.readHeader(ctx, c.Before.Segment)
+func (a *Archive) ListSwappedIn(ctx context.Context, f Flush) (databases []kv.DB, err error) {
+	before, err := a.readHeader(ctx, f.Before.Segment)
 	if err != nil {
 		return nil, err
 	}
-	emptied, selected := c.ListEmptied(), a.Filter.Databases
+	emptied, selected := f.ListEmptied(nil), a.Filter.Databases
 	for stored := range max(len(before.Swapped), len(a.newest.Swapped)) {
 		then, now := int(before.findVisible(stored)), int(a.newest.findVisible(stored))
 		if slices.Contains(emptied, now) && !slices.Contains(emptied, then) && (len(selected) == 0 || slices.Contains(selected, now)) {
@@ -91,92 +125,51 @@ func (a *Archive) ListSwappedIn(ctx context.Context, c FlushChoice) (databases [
 	return databases, nil
 }
 
-// listRecentFlushes returns the flushes to compare in the order of time, and the one before them.
-func (a *Archive) listRecentFlushes(ctx context.Context) (flushes []Flush, earlier *Flush, err error) {
+// listRecentFlushes returns the flushes to compare in the order of time. Those in one gap count as one.
+func (a *Archive) listRecentFlushes(ctx context.Context) (flushes []Flush, err error) {
 	oldest, err := a.findOldest(ctx)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	var h *header // of a point with the earliest base so far
-	bases := 0
-	listErr := a.visitFlushes(ctx, oldest, func(f Flush) bool {
-		if !f.affects(a.Filter.Databases) {
-			return true
-		}
-		if h == nil || f.Before.Segment < h.Base.End.Segment {
-			h, err = a.readHeader(ctx, f.Before.Segment)
-			bases++
-		}
+	err = a.visitFlushes(ctx, oldest, func(f Flush) bool {
 		n := len(flushes)
-		if n == maxComparedFlushes || bases > maxComparedBases || n > 0 && flushes[0].Before.Time().Sub(f.Before.Time()) > flushWindow {
-			earlier, err = &f, nil
+		switch {
+		case n > 0 && flushes[0].Before.Time().Sub(f.Before.Time()) > flushWindow:
 			return false
+		case !f.affects(a.Filter.Databases):
+		case n > 0 && flushes[n-1].Before == f.Before:
+			flushes[n-1].Databases = uniteDatabases(flushes[n-1].Databases, f.Databases)
+		default:
+			flushes = append(flushes, f)
 		}
-		flushes = append(flushes, f)
-		return err == nil
+		return len(flushes) <= maxComparedFlushes
 	})
-	if err = cmp.Or(err, listErr); err == nil && flushes == nil {
+	if len(flushes) > maxComparedFlushes {
+		return nil, fmt.Errorf("the archive has more than %d flushes within a day: narrow the choice with --db, "+
+			"or choose one from dsctl archive list, with --at and --missing", maxComparedFlushes)
+	}
+	if err == nil && flushes == nil {
 		what := "flush"
 		if len(a.Filter.Databases) > 0 {
 			what += " of the selected databases"
 		}
-		err = fmt.Errorf("%w before a flush: the archive has no %s from %s to %s. If the flush was later, leave out --before-flush",
+		err = fmt.Errorf("%w before a flush: the archive has no %s from %s to %s. If the flush was later, restore the newest point with --missing",
 			ErrNoPoint, what, oldest, a.newest.Point)
 	}
 	slices.Reverse(flushes)
-	return flushes, earlier, err
+	return flushes, err
+}
+
+// uniteDatabases returns the union of two lists, in which none means all.
+func uniteDatabases(a, b []kv.DB) []kv.DB {
+	if a == nil || b == nil {
+		return nil
+	}
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }
 
 // affects reports whether one of the databases was flushed. None means all.
 func (f Flush) affects(databases []int) bool {
 	isListed := func(db kv.DB) bool { return slices.Contains(databases, int(db)) }
 	return len(databases) == 0 || f.Databases == nil || slices.ContainsFunc(f.Databases, isListed)
-}
-
-// measureLosses returns how many strings and members each flush has deleted. The number of keys would not
-// do, because a queue of a million jobs is one key.
-func (a *Archive) measureLosses(ctx context.Context, flushes []Flush) ([]int64, error) {
-	p, losses := a.newPoint(ctx), make([]int64, len(flushes))
-	defer p.Close()
-	for i, f := range flushes {
-		if err := p.moveTo(f.Before.Segment); err != nil {
-			return nil, err
-		}
-		if i > 0 && losses[i-1] > 10*maxUnsorted { // or each count would pass over those records again
-			if err := p.image.compact(func(r *record) bool { return !p.isFlushed(r) }); err != nil {
-				return nil, err
-			}
-		}
-		for stored, d := range p.cut.Databases {
-			if f.Databases == nil || slices.Contains(f.Databases, d.Visible) {
-				n, err := p.countItems(kv.DB(stored))
-				if losses[i] += n; err != nil {
-					return nil, err
-				}
-			}
-		}
-	}
-	return losses, nil
-}
-
-func (p *Point) isFlushed(r *record) bool {
-	return int(r.DB) < len(p.cut.Databases) && r.Head.Version.Seq <= p.cut.Databases[r.DB].Flushed
-}
-
-// countItems returns the number of strings and members in a stored database.
-func (p *Point) countItems(db kv.DB) (n int64, err error) {
-	err = p.visitRecords(p.image.scan(db, db, nil), func(r *record) error {
-		key, err := p.convert(r)
-		if err == nil {
-			n += max(1, key.Len)
-		}
-		if err == nil && key.Type == kv.TypeStream {
-			err = key.Members(func(*dump.Member) error { n++; return nil })
-		}
-		if errors.As(err, new(DamagedKey)) {
-			return nil
-		}
-		return err
-	})
-	return n, err
 }

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/changes"
 	"github.com/distributedstorage/ds/internal/test/require"
@@ -146,83 +145,6 @@ func TestGapsAndBases(t *testing.T) {
 		_, err := a.FindAt(t.Context(), time.UnixMilli(at))
 		require.ErrorContains(t, err, want...)
 	}
-}
-
-func TestFindFlush(t *testing.T) {
-	s := newScript(t)
-	expect := func(want Mark, inGap bool) {
-		t.Helper()
-		c, err := open(t, s).FindFlush(t.Context())
-		require.NoError(t, err)
-		require.Equal(t, c.Before, want)
-		require.Equal(t, c.InGap, inGap)
-	}
-	_, err := open(t, s).FindFlush(t.Context())
-	require.ErrorIs(t, err, ErrNoPoint)
-
-	s.next.Databases[0].Visible, s.next.Databases[1].Visible = 1, 0
-	s.set(0, "abcdef")
-	s.set(1, "abcdefghij")
-	accident := s.flush(0)
-	expect(accident, false) // before any cut shows its effect
-	s.next.Time -= 1000
-	again := s.flush(0)
-	require.Equal(t, again.At, accident.At+1)
-	s.set(0, "xy")
-	s.flush(0)
-	s.point()
-	expect(accident, false)
-
-	s.set(0, "abcde") // restored, and flushed again
-	accident = s.flush(0)
-	s.point()
-	expect(accident, false)
-
-	s.next.Time += 2 * flushWindow.Milliseconds()
-	s.set(0, "z")
-	accident = s.point()
-	s.flushUnseen(0)
-	s.cut(changes.Opens)
-	s.point()
-	expect(accident, true)
-}
-
-func TestFindFlushFollowsTheFilter(t *testing.T) {
-	s := newScript(t)
-	s.set(0, "x")
-	s.set(1, "abcdefghij")
-	routine := s.flush(1)
-	s.set(0, "y")
-	accident := s.flush(0)
-	s.point()
-	a := open(t, s)
-	for filter, want := range map[*dump.Filter]Mark{
-		{}: routine, {Databases: []int{0}}: accident, {Patterns: [][]byte{[]byte("x")}}: accident, {Databases: []int{2}}: {},
-	} {
-		a.Filter = *filter
-		c, err := a.FindFlush(t.Context())
-		require.Equal(t, c.Before, want)
-		require.Equal(t, err != nil, want == Mark{})
-	}
-}
-
-func TestFindFlushBehindTheStore(t *testing.T) {
-	s := newScript(t)
-	find := func() (FlushChoice, error) {
-		a := open(t, s)
-		a.Behind = true
-		return a.FindFlush(t.Context())
-	}
-	s.set(0, "abc")
-	old := s.flush(0)
-	s.point()
-	c, err := find() // a later flush would have had nothing to delete
-	require.NoError(t, err)
-	require.Equal(t, fmt.Sprint(c.Before, c.Later), fmt.Sprint(old, " []"))
-	s.set(0, "abc")
-	newest := s.point()
-	_, err = find()
-	require.ErrorContains(t, err, "behind the store", newest.String(), old.String())
 }
 
 func TestWrongClockDoesNotSelectAMuchOlderPoint(t *testing.T) {

@@ -19,6 +19,7 @@ type Restored struct {
 	dump.Skipped
 
 	Kept         int64      `json:"kept,omitempty"`          // not written, because the store has them
+	DeletedLater int64      `json:"deleted-later,omitempty"` // not written, because of Policy.Survived
 	Unmerged     int64      `json:"unmerged,omitempty"`      // kept collections that may lack members
 	UnmergedKeys []Unmerged `json:"unmerged-keys,omitempty"` // those with the largest shortfall
 
@@ -107,8 +108,10 @@ func (r *restoration) check(ctx context.Context) (err error) {
 		return err
 	}
 	r.content.latest = nil
-	if err := r.withConn(ctx, r.selectLibraries); err != nil {
-		return err
+	if !r.SkipLibraries {
+		if err := r.withConn(ctx, r.selectLibraries); err != nil {
+			return err
+		}
 	}
 	return r.withConn(ctx, func(c *respclient.Conn) error { return r.checkLimits(ctx, c) })
 }

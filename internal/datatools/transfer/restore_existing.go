@@ -91,13 +91,33 @@ func (r *restoration) settleExisting(ctx context.Context, c *respclient.Conn) er
 				next++
 			}
 			if exists {
-				r.ledger.keep(k.entry, shortfall)
-			} else {
-				r.content.addSize(k.recordSize)
+				r.ledger.skip(k.entry, outcomeKept, shortfall)
+			} else if err := r.planAbsent(k); err != nil {
+				return err
 			}
 		}
 		return nil
 	})
+}
+
+// planAbsent decides whether a key that the store lacks is restored.
+func (r *restoration) planAbsent(k sourceKey) error {
+	if r.Survived != nil {
+		sourceDB := k.db
+		if r.ToDB != nil {
+			sourceDB = r.content.lastDB
+		}
+		survived, err := r.Survived(sourceDB, k.key)
+		if err != nil {
+			return err
+		}
+		if survived {
+			r.ledger.skip(k.entry, outcomeDeletedLater, k.members)
+			return nil
+		}
+	}
+	r.content.addSize(k.recordSize)
+	return nil
 }
 
 // sourceKey is a record without its value.

@@ -38,6 +38,8 @@ const (
 	outcomeWritten outcome = iota
 	outcomeExpired
 	outcomeKept // the store has the key
+	outcomeDeletedLater
+	outcomes
 )
 
 // Unmerged is a collection that the store has kept, and that may lack members of the source. An example is a
@@ -58,7 +60,7 @@ type ledger struct {
 	mu            sync.Mutex
 	sent, settled recordSet
 	resent        recordSet // an earlier attempt got no reply for these
-	counts        [outcomeKept + 1]int64
+	counts        [outcomes]int64
 	unmerged      []Unmerged // by descending shortfall
 	allUnmerged   int64
 }
@@ -92,14 +94,14 @@ func (l *ledger) settle(e entry, o outcome) {
 	l.counts[o]++
 }
 
-// keep settles a record whose key exists before the restore. The length of a queue does not show whether it
+// skip settles a record that the restore will not write. The length of a queue does not show whether it
 // has lost jobs, so every queue counts as unmerged.
-func (l *ledger) keep(e entry, shortfall int64) {
+func (l *ledger) skip(e entry, o outcome, shortfall int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.settled.add(e.number)
-	l.counts[outcomeKept]++
-	if shortfall > 0 || chooseStage(e.kind) == stageQueues {
+	l.counts[o]++
+	if o == outcomeKept && shortfall > 0 || chooseStage(e.kind) == stageQueues {
 		l.addUnmergedLocked(e, shortfall)
 	}
 }
@@ -116,5 +118,6 @@ func (l *ledger) report(to *Restored) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	to.Keys, to.Expired, to.Kept = l.counts[outcomeWritten], l.counts[outcomeExpired], l.counts[outcomeKept]
+	to.DeletedLater = l.counts[outcomeDeletedLater]
 	to.Unmerged, to.UnmergedKeys = l.allUnmerged, l.unmerged
 }

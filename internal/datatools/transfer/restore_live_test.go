@@ -129,11 +129,11 @@ func TestExpiredRecordDeletesOnlyFromADump(t *testing.T) {
 	db, ctx := connect(t, c), t.Context()
 	lines := fmt.Sprintf(`{"key":"s","expires":%d,"value":"v"} {"key":"l","type":"list","expires":%[1]d,"value":["v"]}
 		{"key":"h","type":"hash","value":[["f","v",%[1]d]]}`, time.Now().Add(-time.Hour).UnixMilli())
-	for p, left := range map[transfer.Policy]int64{
-		onlyMissing: 3, {Mode: transfer.ReplaceExisting, FromArchive: true}: 3, {Mode: transfer.ReplaceExisting}: 0,
+	for p, left := range map[*transfer.Policy]int64{
+		&onlyMissing: 3, {Mode: transfer.ReplaceExisting, FromArchive: true}: 3, {Mode: transfer.ReplaceExisting}: 0,
 	} {
 		require.NoError(t, db.MSet(ctx, "s", 1, "l", 1, "h", 1).Err())
-		require.Success(t)(restoreLines(t, addressOf(c), lines, p, quiet()))
+		require.Success(t)(restoreLines(t, addressOf(c), lines, *p, quiet()))
 		require.Equal(t, db.Exists(ctx, "s", "l", "h").Val(), left)
 	}
 }

@@ -22,8 +22,11 @@ type Policy struct {
 	// FromArchive means that the source is an earlier state of a store whose clients may have renewed its keys
 	// since. An expired record then deletes nothing.
 	FromArchive bool
-	// KeepLibraries spares the store's function libraries in every mode.
-	KeepLibraries bool
+	// KeepLibraries spares the store's function libraries in every mode. SkipLibraries adds none either.
+	KeepLibraries, SkipLibraries bool
+	// Survived, unless nil, reports whether a key of the source outlived the accident. If it is absent, a
+	// client has deleted it on purpose, and KeepExisting leaves it so.
+	Survived func(db int, key string) (bool, error)
 }
 
 // stage is a pass over the source. All writes of one stage are acknowledged before the next begins, because a

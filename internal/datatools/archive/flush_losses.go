@@ -1,0 +1,241 @@
+package archive
+
+import (
+	"bytes"
+	"context"
+	"hash/maphash"
+	"math"
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+// Loss describes what a flush has deleted among the selected keys.
+type Loss struct {
+	Flush
+	Keys int64
+	// Missing counts the keys that have neither come back nor expired. A key has come back once it is written
+	// again; a collection needs half of its members, because one push does not undo the loss of a queue.
+	Missing int64
+
+	items   int64  // strings and members; a queue of a million jobs is only one key
+	altered int64  // keys that have come back with another value, and so not through a restore
+	lastSeq uint64 // of the writes before the flush
+}
+
+// maxDeletions bounds the memory of a lossTracker. Further keys count as missing for good.
+const maxDeletions = 3 << 20
+
+// deletion is the loss of one key in one flush.
+type deletion struct {
+	earlier  *deletion // of the same key
+	checksum uint64
+	items    uint32
+	flush    uint16 // index in lossTracker.losses
+	undone   bool
+}
+
+// resembles reports whether a record seems to have the deleted value. A restore changes the record of a large
+// collection, but hardly anything else creates so many members at once.
+func (d *deletion) resembles(r *record, items int64) bool {
+	const manyMembers = 100
+	return r.Head.Checksum == d.checksum || items >= manyMembers && items == int64(d.items)
+}
+
+// lossTracker replays an archive, and follows the keys that flushes have deleted.
+type lossTracker struct {
+	point     *Point // without pages and the values of strings
+	horizon   int64  // a key that expires by this time of the store's clock is not missed
+	losses    []Loss
+	seed      maphash.Seed
+	deletions map[uint64]*deletion // the latest of each key, by hashKey
+	tracked   int
+}
+
+// trackLosses measures flushes, which are in the order of time.
+func (a *Archive) trackLosses(ctx context.Context, flushes []Flush) (*lossTracker, error) {
+	latest, err := a.readHeader(ctx, flushes[len(flushes)-1].Before.Segment)
+	if err != nil {
+		return nil, err
+	}
+	t := &lossTracker{point: a.newPoint(ctx), horizon: latest.Clock, seed: maphash.MakeSeed(), deletions: map[uint64]*deletion{}}
+	defer t.point.Close()
+	for _, f := range flushes {
+		if err := t.moveTo(f.Before.Segment); err != nil {
+			return nil, err
+		}
+		if err := t.addFlush(f); err != nil {
+			return nil, err
+		}
+	}
+	if slices.ContainsFunc(t.losses[:len(flushes)-1], Loss.isOpen) {
+		err = t.skipTo(a.newest.Segment)
+	}
+	if IsDefect(err) { // the points before the flushes are intact
+		err = nil
+	}
+	return t, err
+}
+
+// isOpen reports whether the flush has not been undone.
+func (l Loss) isOpen() bool { return l.Missing > 0 }
+
+// moveTo loads a later point. It also reads the segments before that point's base, because a key may have
+// come back in them, and have been deleted by a client since.
+func (t *lossTracker) moveTo(segment int64) error {
+	p := t.point
+	h, err := p.archive.readHeader(p.ctx, segment)
+	if err != nil {
+		return err
+	}
+	if err := t.skipTo(h.Base.First - 1); err != nil && !IsDefect(err) {
+		return err
+	}
+	p.admit = t.admitRecord
+	return p.moveTo(segment)
+}
+
+// skipTo looks for keys that come back up to a segment, and stores nothing.
+func (t *lossTracker) skipTo(segment int64) error {
+	p := t.point
+	if segment <= p.Segment || !slices.ContainsFunc(t.losses, Loss.isOpen) {
+		return nil
+	}
+	p.admit = func(r *record) (bool, error) { return false, t.observeWrite(r) }
+	return p.advance(segment, p.archive.Progress, nil)
+}
+
+func (t *lossTracker) admitRecord(r *record) (bool, error) {
+	if r.DB.Hidden() {
+		return false, nil
+	}
+	filter := t.point.archive.Filter
+	filter.Databases = nil // SWAPDB may follow
+	selected, err := filter.Selects(0, r.Key)
+	if !selected {
+		return false, err
+	}
+	if r.Head.Type == kv.TypeString {
+		r.Damaged = r.Head.Length > 0 // the encoding of a head without its value
+		if err := r.skipValue(); err != nil {
+			return false, err
+		}
+	}
+	return true, t.observeWrite(r)
+}
+
+func (t *lossTracker) hashKey(r *record) uint64 { return maphash.Bytes(t.seed, r.Key) + uint64(r.DB) }
+
+// observeWrite marks the deletions that a record undoes.
+func (t *lossTracker) observeWrite(r *record) error {
+	d := t.deletions[t.hashKey(r)]
+	if d == nil || r.Head.Kind != kv.Live {
+		return nil
+	}
+	items, err := countItems(r)
+	for ; d != nil && err == nil; d = d.earlier {
+		loss := &t.losses[d.flush]
+		if !d.undone && r.Head.Version.Seq > loss.lastSeq && 2*items >= int64(d.items) {
+			d.undone = true
+			loss.Missing--
+			if !d.resembles(r, items) {
+				loss.altered++
+			}
+		}
+	}
+	return err
+}
+
+// addFlush records the deletions of a flush that follows the current point.
+func (t *lossTracker) addFlush(f Flush) error {
+	p, index := t.point, len(t.losses)
+	if index > 0 && t.losses[index-1].Keys > 10*maxUnsorted { // or each flush would pass over those records again
+		if err := p.image.compact(func(r *record) bool { return !p.isFlushed(r) }); err != nil {
+			return err
+		}
+	}
+	t.losses = append(t.losses, Loss{Flush: f, lastSeq: p.header.Last})
+	for stored, d := range p.cut.Databases {
+		if !f.affects([]int{int(d.Visible)}) {
+			continue
+		}
+		if err := p.visitRecords(p.image.scan(kv.DB(stored), kv.DB(stored), nil), t.addDeletion); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addDeletion adds a key to the latest loss.
+func (t *lossTracker) addDeletion(r *record) error {
+	items, err := countItems(r)
+	if err != nil {
+		return err
+	}
+	index := len(t.losses) - 1
+	loss := &t.losses[index]
+	loss.Keys++
+	loss.items += items
+	if !r.Head.LiveAt(t.horizon) {
+		return nil
+	}
+	loss.Missing++
+	name := t.hashKey(r)
+	earlier := t.deletions[name]
+	for earlier != nil && !t.losses[earlier.flush].isOpen() {
+		earlier = earlier.earlier
+		t.tracked--
+	}
+	if t.tracked < maxDeletions {
+		t.tracked++
+		t.deletions[name] = &deletion{earlier: earlier, checksum: r.Head.Checksum, items: uint32(min(items, math.MaxUint32)), flush: uint16(index)}
+	}
+	return nil
+}
+
+// coversOthers reports whether a flush has deleted every key that is missing because of another one in
+// t.losses.
+func (t *lossTracker) coversOthers(chosen int) bool {
+	if slices.ContainsFunc(t.losses[:chosen], Loss.isOpen) {
+		return false
+	}
+	var uncovered int64
+	for _, later := range t.losses[chosen+1:] {
+		uncovered += later.Missing
+	}
+	for _, d := range t.deletions {
+		var missing int64
+		for ; d != nil && int(d.flush) > chosen; d = d.earlier {
+			if !d.undone && int(d.flush) < len(t.losses) {
+				missing++
+			}
+		}
+		if d != nil && int(d.flush) == chosen {
+			uncovered -= missing
+		}
+	}
+	return uncovered == 0
+}
+
+func (p *Point) isFlushed(r *record) bool {
+	return int(r.DB) < len(p.cut.Databases) && r.Head.Version.Seq <= p.cut.Databases[r.DB].Flushed
+}
+
+// countItems returns the number of a collection's members, and at least 1. The value stays readable.
+func countItems(r *record) (int64, error) {
+	if r.Head.Type == kv.TypeString || r.Damaged {
+		return 1, nil
+	}
+	value, err := r.cloneValue()
+	if err != nil {
+		return 0, err
+	}
+	if r.stream != nil {
+		r.stream = bytes.NewReader(value)
+	}
+	var collection command.Record
+	collection.Begin(&r.Head, value)
+	return max(1, int64(tree.Len(collection.Value))), nil
+}

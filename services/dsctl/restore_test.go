@@ -1,0 +1,70 @@
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
+)
+
+// awaitPointWith returns the time of the newest restore point, once that has a key.
+func (s *archivedStore) awaitPointWith(key string) string {
+	var out, notes string
+	require.Within(s.t, 2*time.Minute, key, func() bool {
+		out, notes, _ = dsctl("", "export", s.dir, "--match", key)
+		return strings.Contains(out, key)
+	})
+	return regexp.MustCompile(`using the restore point (\S+)`).FindStringSubmatch(notes)[1]
+}
+
+//test:large
+func TestUndoKeepsLaterDeletions(t *testing.T) {
+	t.Parallel()
+	s := startArchivedStore(t)
+	difftest.Transcript(t, s.addr, "RPUSH queue a b", "MSET lost 1 finished 1")
+	before := s.awaitPointWith("lost")
+	difftest.Transcript(t, s.addr, "DEL lost queue", "RPUSH queue c d e", "SET ended 1")
+	after := s.awaitPointWith("ended")
+	difftest.Transcript(t, s.addr, "DEL finished")
+	s.expect(exitFailed, "is not after", "restore", s.dir, "--missing", "--at", after, "--deleted-by", before)
+	s.expect(exitFailed, "needs --missing", "restore", s.dir, "--replace", "--at", before, "--deleted-by", after)
+	s.expect(exitOK, `the list "queue" in database 0`, "restore", s.dir, "--missing", "--at", before, "--deleted-by", after)
+	require.Equal(t, fmt.Sprint(s.db.MGet(t.Context(), "lost", "finished").Val(), s.db.LLen(t.Context(), "queue").Val()), "[1 <nil>] 3")
+}
+
+//test:large
+func TestUndoingAFlushSparesLibraries(t *testing.T) {
+	t.Parallel()
+	s, ctx := startArchivedStore(t), t.Context()
+	load := func(name, result string) {
+		source := fmt.Sprintf("#!lua name=%s\nredis.register_function('%[1]s', function() return '%s' end)", name, result)
+		require.NoError(t, s.db.FunctionLoadReplace(ctx, source).Err())
+	}
+	load("changed", "old")
+	load("deleted", "old")
+	difftest.Transcript(t, s.addr, "SET k v")
+	before := s.awaitPointWith("k")
+	difftest.Transcript(t, s.addr, "FLUSHALL", "FUNCTION DELETE deleted")
+	load("changed", "new")
+	s.expect(exitOK, "1 keys restored\n", "restore", s.dir, "--before-flush", "--replace")
+	s.expect(exitOK, "1 function libraries restored", "restore", s.dir, "--at", before, "--missing")
+	require.Equal(t, s.db.FCall(ctx, "changed", nil).Val(), "new")
+}
+
+//test:large
+func TestOnePushDoesNotUndoTheLossOfAQueue(t *testing.T) {
+	t.Parallel()
+	s := startArchivedStore(t)
+	difftest.Transcript(t, s.addr, "RPUSH queue"+strings.Repeat(" job", 5000), "FLUSHALL", "RPUSH queue new", "FLUSHALL")
+	s.expect(exitFailed, "which is not the latest", "restore", s.dir, "--before-flush", "--replace")
+	s.expect(exitOK, "later flushes (1)", "restore", s.dir, "--before-flush", "--missing")
+	require.Equal(t, s.db.LLen(t.Context(), "queue").Val(), 5000)
+
+	difftest.Transcript(t, s.addr, "LTRIM queue 0 1", "FLUSHALL")
+	s.expect(exitOK, "1 keys restored", "restore", s.dir, "--before-flush", "--missing")
+	require.Equal(t, s.db.LLen(t.Context(), "queue").Val(), 2)
+}

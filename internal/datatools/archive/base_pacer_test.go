@@ -1,9 +1,58 @@
 package archive
 
 import (
+	"context"
+	"crypto/rand"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/datatools/objectstore"
+	"github.com/distributedstorage/ds/internal/ops/health"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
+
+// stalledStore accepts no segment until it is released.
+type stalledStore struct {
+	objectstore.Store
+	released atomic.Bool
+}
+
+func (s *stalledStore) Create(ctx context.Context, name string, body objectstore.Body) error {
+	if strings.HasPrefix(name, segmentDir) && !s.released.Load() {
+		return objectstore.ErrUnavailable
+	}
+	return s.Store.Create(ctx, name, body)
+}
+
+//test:large
+func TestBaseWaitsForTheUploads(t *testing.T) {
+	t.Parallel()
+	s, value := newSite(t), make([]byte, 128<<10)
+	for key := range 4 * routerScanBytes / len(value) {
+		require.Success(t)(rand.Read(value))
+		s.do("SET", key, value)
+	}
+	require.NoError(t, s.start().await("base is complete").stop())
+	link := &stalledStore{Store: s.bucket}
+	s.cfg.Store, s.cfg.NewBase = link, true
+	p := s.start()
+	spooled := int64(minWindowBytes / 2)
+	for range 4 {
+		s.do("INCR", "live")
+		s.awaitReport("the next segment", func(r health.Archive) bool {
+			grown := r.SpoolBytes > spooled
+			spooled = max(spooled, r.SpoolBytes)
+			return grown
+		})
+	}
+	link.released.Store(true)
+	if spooled > 2*routerScanBytes {
+		t.Errorf("live changes wait behind %d bytes", spooled)
+	}
+	p.await("base is complete")
+}
 
 // TestBasePacer runs an endless base over a model of a link, in virtual time.
 func TestBasePacer(t *testing.T) {

@@ -82,7 +82,7 @@ func (f *sourceFlags) openSource(s *session, location string, bar *phasedProgres
 		if info, err := os.Stat(location); location != stream && err == nil && info.IsDir() || f.choosesPoint() {
 			return f.openPoint(s, location, bar)
 		}
-		from, err = transfer.OpenFile(s.ctx, location)
+		from, err = transfer.OpenFile(s.ctx, location, f.filter())
 		return from, suggestBackups(location), err
 	}
 	parent, name, err := f.openParent(location)
@@ -94,7 +94,7 @@ func (f *sourceFlags) openSource(s *session, location string, bar *phasedProgres
 	} else if folder || f.choosesPoint() {
 		return f.openPoint(s, location, bar)
 	}
-	from, err = transfer.OpenObject(s.ctx, parent, name, func(bytes int64) {
+	from, err = transfer.OpenObject(s.ctx, parent, name, f.filter(), func(bytes int64) {
 		if bytes >= 1e6 {
 			bar.showPhase("MB downloaded", bytes/1e6, 0)
 		}

@@ -26,7 +26,7 @@ var readBudget = sync.OnceValue(func() budget {
 	}
 	memory := int(min(max(limit, least), most))
 	return budget{
-		batchBytes:     min(memory/32, batchBytes),
+		batchBytes:     min(memory/32, 8<<20),
 		indexEntries:   memory / (8 << 10),
 		pageCacheBytes: min(memory/32, 8<<20),
 		prefetchBytes:  int64(memory / 32 / parallelDownloads),

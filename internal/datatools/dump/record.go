@@ -81,6 +81,11 @@ type Writer interface {
 
 // MayRepeatKeys reports whether a Reader's format allows several records for a key, of which the last counts.
 func MayRepeatKeys(r Reader) bool {
-	_, isJSON := r.(*jsonReader)
-	return isJSON
+	switch r := r.(type) {
+	case *jsonReader:
+		return true
+	case *excerptReader:
+		return r.repeatsKeys
+	}
+	return false
 }

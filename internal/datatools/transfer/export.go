@@ -14,7 +14,7 @@ import (
 
 // Export is ExportFrom for a file.
 func Export(ctx context.Context, path string, to dump.Writer, o Options) error {
-	from, err := OpenFile(ctx, path)
+	from, err := OpenFile(ctx, path, o.Filter)
 	if err != nil {
 		return fmt.Errorf("%w. Nothing was written", err)
 	}

@@ -47,7 +47,7 @@ type restoration struct {
 
 // Restore is RestoreFrom for a file.
 func Restore(ctx context.Context, a Address, path string, replace bool, o Options) (Restored, error) {
-	from, err := OpenFile(ctx, path)
+	from, err := OpenFile(ctx, path, o.Filter)
 	if err != nil {
 		return Restored{}, fmt.Errorf("%w. Nothing was restored", err)
 	}

@@ -17,7 +17,7 @@ import (
 var onlyMissing = transfer.Policy{Mode: transfer.KeepExisting}
 
 func restoreLines(t *testing.T, a transfer.Address, lines string, p transfer.Policy, o transfer.Options) (transfer.Restored, error) {
-	from, err := transfer.OpenFile(t.Context(), require.WriteTempFile(t, lines))
+	from, err := transfer.OpenFile(t.Context(), require.WriteTempFile(t, lines), transfer.Filter{})
 	require.NoError(t, err)
 	defer from.Close()
 	return transfer.RestoreFrom(t.Context(), a, from, p, o)

@@ -20,8 +20,9 @@ type Source struct {
 	Close func()
 }
 
-// OpenFile opens a file, or standard input for "-". A pipe is first copied to a temporary file.
-func OpenFile(ctx context.Context, path string) (_ Source, err error) {
+// OpenFile opens a file, or standard input for "-". A pipe is first copied to a temporary file: all of it, or
+// the keys that the filter selects.
+func OpenFile(ctx context.Context, path string, filter Filter) (_ Source, err error) {
 	name, f := "standard input", os.Stdin
 	if path != "-" {
 		if f, err = os.Open(path); err != nil {
@@ -32,7 +33,7 @@ func OpenFile(ctx context.Context, path string) (_ Source, err error) {
 	info, err := f.Stat()
 	if err == nil && info.Mode().IsRegular() {
 		start, _ := f.Seek(0, io.SeekCurrent) // standard input may be a file that is partly read
-		return fileSource(name, f, start), nil
+		return fileSource(name, f, start, dump.Open), nil
 	}
 	defer f.Close()
 	if err != nil {
@@ -42,17 +43,18 @@ func OpenFile(ctx context.Context, path string) (_ Source, err error) {
 		return Source{}, fmt.Errorf("%s: it is a directory. %s", name, dump.AppendOnlyAdvice)
 	}
 	defer context.AfterFunc(ctx, func() { _ = f.SetReadDeadline(time.Now()) })()
-	return copySource(ctx, name, f)
+	return copySource(ctx, name, f, filter)
 }
 
-// OpenObject downloads a dump to a temporary file, so that a restore cannot lose its source halfway.
-func OpenObject(ctx context.Context, from objectstore.Store, name string, progress func(bytes int64)) (Source, error) {
+// OpenObject downloads a dump, or the keys that the filter selects, to a temporary file. So a restore cannot
+// lose its source halfway.
+func OpenObject(ctx context.Context, from objectstore.Store, name string, filter Filter, progress func(bytes int64)) (Source, error) {
 	r, err := from.Read(ctx, name, 0, objectstore.ToEnd)
 	if err != nil {
 		return Source{}, err
 	}
 	defer r.Close()
-	return copySource(ctx, from.String()+"/"+name, &watchedReader{r: r, progress: progress})
+	return copySource(ctx, from.String()+"/"+name, &watchedReader{r: r, progress: progress}, filter)
 }
 
 // watchedReader reports its progress, and remembers a failure.
@@ -72,23 +74,39 @@ func (w *watchedReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func copySource(ctx context.Context, name string, r io.Reader) (Source, error) {
+func copySource(ctx context.Context, name string, r io.Reader, filter Filter) (Source, error) {
 	s, err := scratch.New("")
 	if err != nil {
 		return Source{}, err
 	}
-	if _, err = io.Copy(s, contextReader{ctx, r}); err != nil {
+	if err := copySelected(s, contextReader{ctx, r}, filter); err != nil {
 		_ = s.Close()
 		if ctx.Err() != nil {
 			return Source{}, errInterrupted
 		}
 		return Source{}, fmt.Errorf("%s: %w", name, err)
 	}
-	return fileSource(name, s.File, 0), nil
+	if filter.IsSet() {
+		return fileSource(name, s.File, 0, dump.OpenExcerpt), nil
+	}
+	return fileSource(name, s.File, 0, dump.Open), nil
 }
 
-func fileSource(name string, f *os.File, start int64) Source {
+// copySelected copies a dump, or writes an excerpt of it if the filter is set.
+func copySelected(to io.Writer, from io.Reader, filter Filter) error {
+	if !filter.IsSet() {
+		_, err := io.Copy(to, from)
+		return err
+	}
+	records, err := dump.Open(from)
+	if err != nil {
+		return err
+	}
+	return dump.WriteExcerpt(to, records, filter.Selects)
+}
+
+func fileSource(name string, f *os.File, start int64, open func(io.Reader) (dump.Reader, error)) Source {
 	return Source{Name: name, Close: func() { _ = f.Close() }, Open: func(ctx context.Context) (dump.Reader, error) {
-		return dump.Open(contextReader{ctx, io.NewSectionReader(f, start, 1<<62)})
+		return open(contextReader{ctx, io.NewSectionReader(f, start, 1<<62)})
 	}}
 }

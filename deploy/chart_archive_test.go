@@ -7,12 +7,12 @@ import (
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-func TestChartGivesTheArchiveOnlyToRouters(t *testing.T) {
+func TestChartGivesTheArchiveOnlyToRoutersAndTools(t *testing.T) {
 	pods := render(t, "ds", "archive.url=s3://backups/shop,archive.existingSecret=bucket").listPods()
 	for name, pod := range pods {
-		isRouter := name == "StatefulSet/ds-router"
-		require.Equal(t, strings.Contains(pod.text("spec.containers.0.env"), "name:DS_ARCHIVE value:s3://backups/shop"), isRouter)
-		require.Equal(t, pod.text("spec.containers.0.envFrom.0.secretRef.name") == "bucket", isRouter)
+		needsIt := name == "StatefulSet/ds-router" || name == "CronJob/ds-tools"
+		require.Equal(t, strings.Contains(pod.text("spec.containers.0.env"), "name:DS_ARCHIVE value:s3://backups/shop"), needsIt)
+		require.Equal(t, pod.text("spec.containers.0.envFrom.0.secretRef.name") == "bucket", needsIt)
 	}
 	require.Equal(t, pods["StatefulSet/ds-router"] != nil, true)
 	_, err := helm(t, "template", "helm", "--set", "archive.url=/archive")

@@ -104,7 +104,7 @@ backup:
 # Continuous backup, for a restore to a point in time. The leading router runs it, within router.resources.
 archive:
   url: "" # s3://BUCKET/PREFIX, or a directory in router.extraVolumeMounts that all routers share
-  keep: 7d
+  keep: "" # such as 30d; by default the period that the archive records, or 7d
   # A Secret whose keys become variables: DS_S3_ACCESS_KEY, DS_S3_SECRET_KEY, and others such as DS_S3_ENDPOINT.
   existingSecret: ""
 
@@ -114,6 +114,9 @@ serviceAccount:
 
 # The pods that run dsctl: hooks, backups and restores.
 jobs:
+  # The size and className of the tools pod's volume, which exists only while that pod does. By default it has the
+  # servers' class, and 2.5 times the data that they can hold.
+  storage: {}
   resources:
     requests: {cpu: 50m, memory: 128Mi}
     limits: {memory: 1Gi}

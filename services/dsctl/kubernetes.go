@@ -16,6 +16,15 @@ type kubernetesCmd struct {
 	Zone    zoneCmd    `cmd:"" help:"Write the failure domain of a node to a file, for --zone-file."`
 	ScaleIn scaleInCmd `cmd:"" help:"If a StatefulSet has more than N servers, move all data off the others."`
 	Rollout rolloutCmd `cmd:"" help:"Replace outdated pods one at a time, and then rebalance over all servers."`
+	Idle    idleCmd    `cmd:"" help:"Keep a pod running for kubectl exec."`
+}
+
+type idleCmd struct{}
+
+// Run waits for a signal.
+func (idleCmd) Run(s *session) error {
+	<-s.ctx.Done()
+	return nil
 }
 
 const (

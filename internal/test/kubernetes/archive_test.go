@@ -36,9 +36,16 @@ func TestArchive(t *testing.T) {
 	})
 	n.step("restore", func(n *namespace) {
 		url := install("second")
-		n.follow("Archive 3", "PREFIX=first")
+		n.withToolsPod("ds", func() { n.follow("Archive 3", "PREFIX=first") })
 		n.expect("writes that the restore lacks", fmt.Sprint(n.countMissing(n.startClient("reader", "-name", "other", "-url", url), written)), "0")
 	})
+}
+
+// withToolsPod calls use while the tools pod of a release runs.
+func (n *namespace) withToolsPod(release string, use func()) {
+	n.follow("The tools pod 1", "RELEASE="+release)
+	use()
+	n.follow("The tools pod 2")
 }
 
 // startBucket runs an S3 server at bucketAddress until the test ends.

@@ -226,7 +226,7 @@ func testRestore(n *namespace, c client) {
 		if file == nil {
 			n.Fatal("the job has not logged a backup")
 		}
-		n.follow("Back up 2")
+		n.withToolsPod("ds", func() { n.follow("Back up 2") })
 		url, _ := n.readNotes(n.follow("Restore 1", "VERSION=1", "FILE="+file[1]))
 		reader := n.startClient("restored", "-url", url)
 		n.expect("writes that the restore lacks", fmt.Sprint(n.countMissing(reader, written)), "0")
@@ -235,7 +235,7 @@ func testRestore(n *namespace, c client) {
 		}
 		n.run(`kubectl exec %s -- /busybox sh -c "(echo AUTH %s; echo FLUSHALL; echo QUIT; /busybox sleep 5) | /busybox nc new-ds 6379"`,
 			reader, "$(kubectl get secret ds-password -o jsonpath='{.data.password}' | base64 -d)")
-		n.follow("Restore 2")
+		n.withToolsPod("new-ds", func() { n.follow("Restore 2") })
 		n.expect("writes that the second restore lacks", fmt.Sprint(n.countMissing(reader, written)), "0")
 		n.run("helm uninstall new-ds; kubectl delete pod %s", reader)
 	})

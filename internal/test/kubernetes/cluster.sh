@@ -174,7 +174,7 @@ create_volumes() {
 		mkdir "$disk" && mount -t tmpfs -o size=512m,mode=755 tmpfs "$disk" && mkdir -m 700 "$disk/lost+found"
 		cat <<END
 {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "disk-$n-$v"}, "spec": {"storageClassName": "local",
-  "capacity": {"storage": "20Gi"}, "accessModes": ["ReadWriteOnce"], "local": {"path": "$disk"}, "nodeAffinity": {"required":
+  "capacity": {"storage": "1Ti"}, "accessModes": ["ReadWriteOnce"], "local": {"path": "$disk"}, "nodeAffinity": {"required":
   {"nodeSelectorTerms": [{"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": ["node-$n"]}]}]}}}}
 END
 	done; done

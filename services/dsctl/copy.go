@@ -109,7 +109,7 @@ func (c *copyCmd) copyAndCutOver(s *session, p *copyProgress) error {
 	result, err := p.migration.Copy(ctx, s.ctx)
 	stopProgress()
 	if err != nil {
-		advice := "The copy is incomplete. To start again, FLUSHALL the store, or use --replace."
+		advice := "The copy is incomplete. If no client uses the store yet, start again: FLUSHALL the store, or use --replace."
 		if p.migration.Status().Lag > 0 {
 			advice = "The store may lack the source's last changes: --verify-only lists the differences."
 		}

@@ -209,7 +209,7 @@ func (m *Migration) checkStoreIsEmpty(t *target, p *Plan) error {
 		db, key, err := t.conn.FindAnyKey(m.store.databases)
 		if db >= 0 {
 			p.Problems = append(p.Problems, fmt.Sprintf("the store has keys already, such as %s (--replace overwrites those that "+
-				"the source has too; FLUSHALL empties the store)", keyRef{db, key}))
+				"the source has too)", keyRef{db, key}))
 		}
 		return err
 	})

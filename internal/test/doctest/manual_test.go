@@ -96,7 +96,19 @@ func TestBlocks(t *testing.T) {
 // undoes and a check of the result.
 func withArchive(b Block, bucket string) Block {
 	const restored = `[ "$(redis-cli get greeting)" = hello ]`
+	const findMoment = `dsctl archive history --db 0 --match 'session:*' | grep -o -e '--at [^ ]* --deleted-by .*'`
+	const exampleAt = "--at 2027-01-31T14:02:07Z"
 	switch {
+	case strings.Contains(b.Text, "--deleted-by"):
+		b.Text = "redis-cli lpush queue:default first second\nredis-cli set session:lost alice\n" +
+			"until dsctl export $DS_ARCHIVE | grep session:lost; do sleep 0.2; done\nredis-cli del session:lost queue:default\n" +
+			"until " + findMoment + "; do sleep 0.2; done\n" +
+			strings.Replace(b.Text, exampleAt+" --deleted-by 2027-01-31T14:02:09Z", "$("+findMoment+")", 1) +
+			"redis-cli get session:lost | grep alice"
+	case strings.Contains(b.Text, "--to-db"):
+		b.Text = "redis-cli lpush queue:default third\n" +
+			strings.Replace(b.Text, exampleAt, "$("+findMoment+" | cut -d' ' -f1,2)", 1) +
+			"redis-cli rpop queue:default 9 | xargs | grep -x 'first second third'"
 	case strings.Contains(b.Text, "archive list"):
 		b.Text = "until dsctl archive verify; do sleep 0.2; done\n" + b.Text
 	case strings.Contains(b.Text, "--before-flush"):

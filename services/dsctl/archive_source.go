@@ -26,7 +26,7 @@ func (f *pointFlags) choosesPoint() bool { return *f != pointFlags{} }
 // loadPoint downloads the chosen restore point, which the caller must close. It leaves out damaged keys, and
 // sets the exit status for those that the filter selects.
 func (f *sourceFlags) loadPoint(s *session, store objectstore.Store, bar *phasedProgress) (*archive.Point, error) {
-	at, err := parseMoment("--at", f.At, time.Now())
+	at, err := parsePointTime("--at", f.At)
 	if err != nil {
 		return nil, err
 	}
@@ -66,9 +66,9 @@ func (f *sourceFlags) loadPoint(s *session, store objectstore.Store, bar *phased
 
 func (p *phasedProgress) showSegments(done, all int64) { p.showPhase("segments", done, all) }
 
-func (f *sourceFlags) findPoint(s *session, a *archive.Archive, at time.Time, note func(string)) (archive.Mark, error) {
+func (f *sourceFlags) findPoint(s *session, a *archive.Archive, at pointTime, note func(string)) (archive.Mark, error) {
 	if f.At != "" {
-		return a.FindAt(s.ctx, at)
+		return at.findIn(s, a)
 	} else if !f.BeforeFlush {
 		if t, _ := a.ReadTimeline(s.ctx, 1); len(t.Flushes) > 0 && t.Newest.Time().Sub(t.Flushes[0].Before.Time()) < 24*time.Hour {
 			note(fmt.Sprintf("the archive has a %s: restore --missing %s undoes that", describeFlush(t.Flushes[0]), formatUndoFlags(t.Flushes[0], nil)))
@@ -104,6 +104,29 @@ func describeFlush(f archive.Flush) string {
 
 func formatAge(m archive.Mark) string {
 	return max(0, time.Since(m.Time())).Round(time.Second).String()
+}
+
+// pointTime is TIME, or TIME/SEGMENT for a time that the router's clock has passed more than once.
+type pointTime struct {
+	time    time.Time
+	segment int64 // 0 if there is none
+}
+
+func parsePointTime(flag, text string) (p pointTime, err error) {
+	moment, number, _ := strings.Cut(text, "/")
+	segment, err := strconv.ParseInt(number, 10, 64)
+	if err == nil && segment > 0 && moment != "" {
+		text, p.segment = moment, segment
+	}
+	p.time, err = parseMoment(flag, text, time.Now())
+	return p, err
+}
+
+func (p pointTime) findIn(s *session, a *archive.Archive) (archive.Mark, error) {
+	if p.segment != 0 {
+		return a.FindExact(s.ctx, p.time, p.segment)
+	}
+	return a.FindAt(s.ctx, p.time)
 }
 
 // parseMoment parses a time with its zone, or a negative duration. "" is the zero time.

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/distributedstorage/ds/internal/datatools/archive"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
@@ -34,7 +33,7 @@ func (r *restoreCmd) Run(s *session) error {
 	if r.DeletedBy != "" && (!r.Missing || r.At == "") {
 		return errors.New("--deleted-by needs --missing and --at. Nothing was restored")
 	}
-	deletedBy, err := parseMoment("--deleted-by", r.DeletedBy, time.Now())
+	deletedBy, err := parsePointTime("--deleted-by", r.DeletedBy)
 	if err != nil {
 		return fmt.Errorf("%w. Nothing was restored", err)
 	}
@@ -98,8 +97,8 @@ func (r *restoreCmd) choosePolicy(s *session) transfer.Policy {
 }
 
 // loadLaterPoint downloads the selected keys at a time after the restore point.
-func (r *restoreCmd) loadLaterPoint(s *session, at time.Time) (*archive.Point, error) {
-	mark, err := r.archive.FindAt(s.ctx, at)
+func (r *restoreCmd) loadLaterPoint(s *session, at pointTime) (*archive.Point, error) {
+	mark, err := at.findIn(s, r.archive)
 	if err != nil {
 		return nil, err
 	}

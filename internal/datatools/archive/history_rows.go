@@ -126,21 +126,30 @@ func findUsualRate(rows []HistoryRow, periodMillis int64) float64 {
 	return 0
 }
 
+// continuesBurst reports whether two rows with deletions belong together. A few keys, which may be unrelated,
+// count only as the first or last second of more.
+func continuesBurst(a, b *HistoryRow) bool {
+	if min(a.Deleted, b.Deleted) > trickleKeys {
+		return b.from-a.to <= burstPauseMillis
+	}
+	return max(a.Deleted, b.Deleted) > trickleKeys && b.from-a.to < 1000
+}
+
 // findLargestDeletion joins the rows of the burst that has deleted most keys. It returns nil if none stands
 // out from the usual rate.
 func findLargestDeletion(rows []HistoryRow, periodMillis int64) (largest *HistoryRow) {
 	usual := findUsualRate(rows, periodMillis)
 	ordinary := 2*usual + 3*math.Sqrt(usual) // with room for random variation
-	var burst *HistoryRow
-	for _, r := range rows {
+	var burst, last *HistoryRow
+	for i, r := range rows {
 		isTrickle := r.deletionRate() < 1 && !r.InGap
 		if isTrickle || r.deletionRate() <= ordinary {
 			continue
 		}
-		if burst != nil && r.from-burst.to <= burstPauseMillis {
+		if burst != nil && continuesBurst(last, &r) {
 			r = burst.join(&r)
 		}
-		burst = &r
+		burst, last = &r, &rows[i]
 		if largest == nil || burst.Deleted >= largest.Deleted {
 			largest = burst
 		}

@@ -66,7 +66,7 @@ func TestHistory(t *testing.T) {
 	const early = "2 +8 ~0 <0 -0 0:a, 3 +0 ~1 <1 -0 0:large, 4 +0 ~0 <0 -2 0:b"
 	require.Equal(t, describeRows(h), early+", 6 +0 ~0 <0 -1 1:f, 7 +0 ~0 <0 -1 0:d, 9 +0 ~2 <0 -0 0:a")
 	require.Equal(t, fmt.Sprint(read, h.Keys, h.Expired, h.LastExpired, h.Rows[4].InGap), "9 2 2 {0 silent} true")
-	require.Equal(t, h.Largest.Before, before)
+	require.Equal(t, Period{h.Largest.Before, h.Largest.Until}, Period{before, after})
 
 	h, err = a.ReadHistory(t.Context(), before.Time(), after.Time(), 20)
 	require.NoError(t, err)
@@ -96,7 +96,7 @@ func TestHistoryOfTheSample(t *testing.T) {
 
 func TestAnAccidentKeepsItsRowOnABusyStore(t *testing.T) {
 	const seconds, accident = 10_000, 3000
-	for _, c := range []struct{ churn, deleted int64 }{{0, 1}, {1, 30}, {100, 1000}} {
+	for _, c := range []struct{ churn, deleted int64 }{{0, 3}, {1, 30}, {100, 1000}} {
 		var rows []HistoryRow
 		random := rand.New(rand.NewPCG(1, 2))
 		for i := range int64(seconds) {

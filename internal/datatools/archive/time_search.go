@@ -77,12 +77,12 @@ func chooseUnambiguous(points []Mark, wanted Mark) (Mark, error) {
 	} else if len(exact) == 1 {
 		return exact[0], nil
 	}
-	var flags []string
+	var choices []string
 	for _, m := range points {
-		flags = append(flags, fmt.Sprintf("--at %s/%d", m, m.Segment))
+		choices = append(choices, fmt.Sprintf("%s/%d", m, m.Segment))
 	}
-	return Mark{}, fmt.Errorf("the router's clock stepped back, and passed %s more than once. Choose, from the earliest to the latest: %s",
-		wanted, strings.Join(flags, " or "))
+	return Mark{}, fmt.Errorf("the router's clock stepped back, and passed %s more than once. Use one of these times, which are in order: %s",
+		wanted, strings.Join(choices, " or "))
 }
 
 // checkBracket returns the point before a time, if it stands for that time.

@@ -61,7 +61,7 @@ func TestARepeatedTimeNeedsAChoice(t *testing.T) {
 	a, points := writeHeaders(t, 20, true, func(i int, cut *changes.Cut) { cut.WallOffset = int64(i/10) * -5000 })
 	for _, want := range []Mark{points[7], points[12]} {
 		_, err := a.FindAt(t.Context(), want.Time())
-		require.ErrorContains(t, err, fmt.Sprintf("--at %s/%d", want, want.Segment))
+		require.ErrorContains(t, err, fmt.Sprintf("%s/%d", want, want.Segment))
 		m, err := a.FindExact(t.Context(), want.Time(), want.Segment)
 		require.NoError(t, err)
 		require.Equal(t, m, want)

@@ -32,13 +32,13 @@ const reminderInterval = time.Minute
 
 // status collects an archiver's report, and notes what changes. It is safe for concurrent use.
 type status struct {
-	mu      sync.Mutex
-	note    func(string)
-	report  health.Archive
-	size    sizeMeter
-	expiry  string // the latest note about points that will expire
-	errors  [tasks]string
-	notedAt [tasks]time.Time
+	mu       sync.Mutex
+	note     func(string)
+	report   health.Archive
+	size     sizeMeter
+	expiring bool // a note has said which points will expire
+	errors   [tasks]string
+	notedAt  [tasks]time.Time
 }
 
 func (s *status) notef(format string, args ...any) {
@@ -132,11 +132,11 @@ func (s *status) setRetention(h *header) {
 	}
 	s.update(func(r *health.Archive) {
 		r.Retention = h.Retention.describe(h.At)
-		expiry := r.DescribeExpiry()
-		if expiry != "" && expiry != s.expiry {
+		expiry := r.DescribeExpiry(h.At)
+		if expiry != "" && !s.expiring {
 			s.note(expiry)
 		}
-		s.expiry = expiry
+		s.expiring = expiry != ""
 	})
 }
 

@@ -1,9 +1,6 @@
 package health
 
-import (
-	"fmt"
-	"time"
-)
+import "fmt"
 
 // ArchiveRetention is how long an archive keeps its restore points. Periods are in seconds; 0 = forever.
 type ArchiveRetention struct {
@@ -33,7 +30,7 @@ func (a *Archive) IsDiskLow() bool {
 }
 
 // DescribeExpiry says which restore points a shorter period is about to give up, or returns "".
-func (a *Archive) DescribeExpiry() string {
+func (a *Archive) DescribeExpiry(now int64) string {
 	r := a.Retention
 	if r == nil || r.From == 0 || a.Oldest == 0 {
 		return ""
@@ -46,12 +43,10 @@ func (a *Archive) DescribeExpiry() string {
 	if r.Former == 0 { // which also stands for a period that was not recorded
 		remedy = "a longer DS_ARCHIVE_KEEP"
 	}
-	return fmt.Sprintf("At %s, the retention becomes %s, and the restore points from %s to %s expire. "+
+	return fmt.Sprintf("In %s, the retention becomes %s, and the oldest %s of restore points expire. "+
 		"To keep them, set %s before then.",
-		formatMoment(r.From), FormatPeriod(r.Seconds), formatMoment(a.Oldest), formatMoment(limit), remedy)
+		Span((r.From-now)/1000), FormatPeriod(r.Seconds), Span((limit-a.Oldest)/1000), remedy)
 }
-
-func formatMoment(at int64) string { return time.UnixMilli(at).UTC().Format(time.RFC3339) }
 
 // FormatPeriod returns a retention period in the form that DS_ARCHIVE_KEEP takes.
 func FormatPeriod(seconds int64) string {
@@ -64,7 +59,7 @@ func FormatPeriod(seconds int64) string {
 	case seconds%hour == 0:
 		return fmt.Sprint(seconds/hour, "h")
 	}
-	return (time.Duration(seconds) * time.Second).String()
+	return fmt.Sprint(seconds, "s")
 }
 
 // addArchiveSpace reports a disk that is running full, and restore points that are about to expire.
@@ -77,7 +72,7 @@ func (r *Report) addArchiveSpace(a *Archive) {
 	default:
 		r.Warn("The archive's disk is running full", "The archive will pause before it fills the disk. "+remedy)
 	}
-	expiry := a.DescribeExpiry()
+	expiry := a.DescribeExpiry(r.Now)
 	if expiry != "" {
 		r.Warn("Restore points are about to expire", expiry)
 	}

@@ -23,11 +23,11 @@ func TestArchiveDiskWarnsBeforeThePause(t *testing.T) {
 
 func TestStatusSaysWhichPointsWillExpire(t *testing.T) {
 	const day = 24 * 3600
-	var r Report
+	r := Report{Now: archiveEpoch - 5*3600_000}
 	a := Archive{Oldest: archiveEpoch - 7*day*1000, Retention: &ArchiveRetention{Seconds: 7 * day, From: archiveEpoch, Former: 90 * day}}
-	require.Equal(t, a.DescribeExpiry(), "")
+	require.Equal(t, a.DescribeExpiry(r.Now), "")
 	a.Oldest -= 3 * day * 1000
 	r.AddArchive(&ArchiveStatus{Archive: a})
-	require.Equal(t, r.Warnings[0].About, "At 2027-01-15T08:00:00Z, the retention becomes 7d, and the restore points from "+
-		"2027-01-05T08:00:00Z to 2027-01-08T08:00:00Z expire. To keep them, set DS_ARCHIVE_KEEP=90d before then.")
+	require.Equal(t, r.Warnings[0].About, "In 5 hours, the retention becomes 7d, and the oldest 3 days "+
+		"of restore points expire. To keep them, set DS_ARCHIVE_KEEP=90d before then.")
 }

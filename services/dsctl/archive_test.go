@@ -72,6 +72,7 @@ func TestArchiveUndoesAFlush(t *testing.T) {
 	expiry := s.db.PExpireTime(ctx, "large").Val()
 	difftest.Transcript(t, s.addr, "FLUSHALL", "SET large 1", "FLUSHALL")
 	s.awaitListed("flush after", 2)
+	s.expect(exitFailed, "which is not the latest", "restore", s.dir, "--before-flush", "--replace")
 	s.expect(exitOK, "later flushes (1)", "restore", s.dir, "--before-flush")
 	data.Check(t, s.db)
 	require.Equal(t, s.db.PExpireTime(ctx, "large").Val(), expiry)

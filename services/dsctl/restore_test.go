@@ -59,10 +59,12 @@ func TestUndoingAFlushSparesLibraries(t *testing.T) {
 func TestOnePushDoesNotUndoTheLossOfAQueue(t *testing.T) {
 	t.Parallel()
 	s := startArchivedStore(t)
-	difftest.Transcript(t, s.addr, "RPUSH queue"+strings.Repeat(" job", 5000), "FLUSHALL", "RPUSH queue new", "FLUSHALL")
-	s.expect(exitFailed, "which is not the latest", "restore", s.dir, "--before-flush", "--replace")
-	s.expect(exitOK, "later flushes (1)", "restore", s.dir, "--before-flush", "--missing")
-	require.Equal(t, s.db.LLen(t.Context(), "queue").Val(), 5000)
+	difftest.Transcript(t, s.addr, "RPUSH queue"+strings.Repeat(" job", 5000))
+	before := s.awaitPointWith("queue")
+	difftest.Transcript(t, s.addr, "FLUSHALL", "RPUSH queue new", "FLUSHALL")
+	s.expect(exitFailed, "2 flushes within a day", "restore", s.dir, "--before-flush", "--missing")
+	s.expect(exitOK, "1 keys restored", "restore", s.dir, "--at", before, "--missing")
+	s.awaitPointWith("queue")
 
 	difftest.Transcript(t, s.addr, "LTRIM queue 0 1", "FLUSHALL")
 	s.expect(exitOK, "1 keys restored", "restore", s.dir, "--before-flush", "--missing")

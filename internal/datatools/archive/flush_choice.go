@@ -86,7 +86,7 @@ func (a *Archive) compareFlushes(ctx context.Context, flushes []Flush, mayLackFl
 	if !t.coversOthers(chosen) {
 		return c, AmbiguousFlushes(slices.DeleteFunc(t.losses, func(l Loss) bool { return !l.isOpen() }))
 	}
-	later := slices.DeleteFunc(t.losses[chosen+1:], func(l Loss) bool { return l.Missing+l.altered == 0 })
+	later := slices.DeleteFunc(t.losses[chosen+1:], Loss.isRestored)
 	return FlushChoice{Flush: flushes[chosen], Later: later}, nil
 }
 

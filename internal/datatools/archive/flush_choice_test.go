@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/changes"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
@@ -64,7 +65,12 @@ func TestFlushChoiceIgnoresAnUndoneFlush(t *testing.T) {
 	s.next.Last++
 	s.add(newString(0, "lock", "v", s.next.Last, s.next.Time+2000))
 	s.flush(0)
-	s.set(0, "abcdef")
+	s.set(0, "abcde")
+	s.next.Last++
+	finished := newString(0, "f", "", s.next.Last, 0) // restored and deleted within one segment
+	finished.Head.Kind = kv.Tombstone
+	finished.Head.Checksum = kv.Checksum(kv.Tombstone, 0, nil)
+	s.add(finished)
 	for range 4 { // clients have deleted all keys but one before these bases
 		s.cut(changes.Complete | changes.BeginsBase)
 		s.set(0, "a")

@@ -21,8 +21,12 @@ type Loss struct {
 	Missing int64
 
 	items   int64  // strings and members; a queue of a million jobs is only one key
-	altered int64  // keys that have come back with another value, and so not through a restore
 	lastSeq uint64 // of the writes before the flush
+
+	// doubtful counts the missing collections that have a later record. A segment has only a key's last record,
+	// so a queue that was restored and emptied within a second looks like one that a push has created again.
+	doubtful, doubtfulItems     int64
+	restoredItems, alteredItems int64 // of the keys that have come back with their old value, and with another
 }
 
 // maxDeletions bounds the memory of a lossTracker. Further keys count as missing for good.
@@ -34,8 +38,17 @@ type deletion struct {
 	checksum uint64
 	items    uint32
 	flush    uint16 // index in lossTracker.losses
-	undone   bool
+	state    keyState
 }
+
+// keyState says what has followed a deletion.
+type keyState uint8
+
+const (
+	keyUntouched keyState = iota
+	keyDoubtful
+	keyBack
+)
 
 // resembles reports whether a record seems to have the deleted value. A restore changes the record of a large
 // collection, but hardly anything else creates so many members at once.
@@ -79,8 +92,12 @@ func (a *Archive) trackLosses(ctx context.Context, flushes []Flush) (*lossTracke
 	return t, err
 }
 
-// isOpen reports whether the flush has not been undone.
-func (l Loss) isOpen() bool { return l.Missing > 0 }
+// isOpen reports whether the flush has not been undone. Doubtful keys count, unless more has evidently been
+// restored. After the flush has been measured, the result changes at most once.
+func (l Loss) isOpen() bool { return l.Missing > l.doubtful || l.doubtfulItems > l.restoredItems }
+
+// isRestored reports whether the flush has been undone by a restore, and not by the writes of clients.
+func (l Loss) isRestored() bool { return !l.isOpen() && l.restoredItems >= l.alteredItems }
 
 // moveTo loads a later point. It also reads the segments before that point's base, because a key may have
 // come back in them, and have been deleted by a client since.
@@ -131,21 +148,39 @@ func (t *lossTracker) hashKey(r *record) uint64 { return maphash.Bytes(t.seed, r
 // observeWrite marks the deletions that a record undoes.
 func (t *lossTracker) observeWrite(r *record) error {
 	d := t.deletions[t.hashKey(r)]
-	if d == nil || r.Head.Kind != kv.Live {
+	if d == nil {
 		return nil
 	}
 	items, err := countItems(r)
 	for ; d != nil && err == nil; d = d.earlier {
 		loss := &t.losses[d.flush]
-		if !d.undone && r.Head.Version.Seq > loss.lastSeq && 2*items >= int64(d.items) {
-			d.undone = true
-			loss.Missing--
-			if !d.resembles(r, items) {
-				loss.altered++
-			}
+		if d.state != keyBack && r.Head.Version.Seq > loss.lastSeq {
+			loss.addWrite(d, r, items)
 		}
 	}
 	return err
+}
+
+// addWrite accounts for a later record of a missing key. A tombstone shows that the key has existed again.
+func (l *Loss) addWrite(d *deletion, r *record, items int64) {
+	deleted := int64(d.items)
+	if d.state == keyDoubtful {
+		l.doubtful--
+		l.doubtfulItems -= deleted
+	}
+	if 2*items < deleted {
+		d.state = keyDoubtful
+		l.doubtful++
+		l.doubtfulItems += deleted
+		return
+	}
+	d.state = keyBack
+	l.Missing--
+	if d.resembles(r, items) {
+		l.restoredItems += deleted
+	} else {
+		l.alteredItems += deleted
+	}
 }
 
 // addFlush records the deletions of a flush that follows the current point.
@@ -203,12 +238,18 @@ func (t *lossTracker) coversOthers(chosen int) bool {
 	}
 	var uncovered int64
 	for _, later := range t.losses[chosen+1:] {
-		uncovered += later.Missing
+		if later.isOpen() {
+			uncovered += later.Missing
+		}
+	}
+	mayBeUndone := t.losses[chosen].Missing == t.losses[chosen].doubtful
+	if mayBeUndone {
+		return uncovered == 0
 	}
 	for _, d := range t.deletions {
 		var missing int64
 		for ; d != nil && int(d.flush) > chosen; d = d.earlier {
-			if !d.undone && int(d.flush) < len(t.losses) {
+			if d.state != keyBack && int(d.flush) < len(t.losses) && t.losses[d.flush].isOpen() {
 				missing++
 			}
 		}
@@ -225,7 +266,7 @@ func (p *Point) isFlushed(r *record) bool {
 
 // countItems returns the number of a collection's members, and at least 1. The value stays readable.
 func countItems(r *record) (int64, error) {
-	if r.Head.Type == kv.TypeString || r.Damaged {
+	if r.Head.Type == kv.TypeString || r.Head.Kind != kv.Live || r.Damaged {
 		return 1, nil
 	}
 	value, err := r.cloneValue()

@@ -1,11 +1,9 @@
 package archive
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
@@ -25,7 +23,7 @@ type stream struct {
 	ctx     context.Context
 	writer  *segmentWriter
 	filter  cutFilter
-	unread  bytes.Buffer
+	feed    feedDecoder
 	drained bool // the last reply was short
 	asked   bool // for a base, which has not begun yet
 
@@ -46,6 +44,7 @@ func (a *archiver) spoolStream(ctx context.Context) error {
 	defer writer.close()
 	writer.keep = a.Keep
 	s := &stream{archiver: a, ctx: ctx, writer: writer}
+	s.feed.refill = s.fill
 	err = s.spoolItems()
 	if cut := s.filter.idlePoint(); cut != nil { // so that the gap begins no earlier than it must
 		_ = writer.addCut(cut)
@@ -55,15 +54,10 @@ func (a *archiver) spoolStream(ctx context.Context) error {
 
 func (s *stream) spoolItems() error {
 	var r record
-	var key []byte
 	for {
-		cut, n, err := changes.Decode(s.unread.Bytes(), &r.Record)
-		switch s.unread.Next(n); {
+		cut, err := s.feed.readItem(&r)
+		switch {
 		case err != nil:
-		case n == 0 && s.unread.Len() > maxTrailerBytes/2:
-			err = changes.ErrMalformed
-		case n == 0:
-			err = s.fill()
 		case cut != nil:
 			last := s.stopAt != 0 && cut.Time+cut.WallOffset > s.stopAt && cut.Flags&changes.Complete != 0
 			if err = s.addCut(cut, last); last {
@@ -73,11 +67,8 @@ func (s *stream) spoolItems() error {
 				_, err = s.conn.Call("DS", "FEED", "BASE")
 			}
 		default:
-			key = append(key[:0], r.Key...) // reading the value may overwrite it
-			r.Key, s.filter.changed = key, true
-			if err = r.readValue(s); err == nil {
-				err = s.writer.addRecord(&r)
-			}
+			s.filter.changed = true
+			err = s.writer.addRecord(&r)
 		}
 		if err != nil {
 			return err
@@ -107,16 +98,6 @@ func (s *stream) addCut(cut *changes.Cut, last bool) error {
 		s.wantsBase.Store(false)
 	}
 	return nil
-}
-
-// Read returns the next bytes of the feed.
-func (s *stream) Read(p []byte) (int, error) {
-	for s.unread.Len() == 0 {
-		if err := s.fill(); err != nil {
-			return 0, err
-		}
-	}
-	return s.unread.Read(p)
 }
 
 var errSpoolFull = errors.New("the spool is full (--spool-limit), so the archive may get a gap")
@@ -153,7 +134,7 @@ func (s *stream) chooseDelay() time.Duration {
 	return pollInterval
 }
 
-// fill adds the next reply to s.unread, unless the spool or the disk is full. It also does the periodic work.
+// fill adds the next reply to s.feed, unless the spool or the disk is full. It also does the periodic work.
 func (s *stream) fill() error {
 	s.pause = s.findPause()
 	delay := s.chooseDelay()
@@ -188,28 +169,16 @@ func (s *stream) fill() error {
 	return err
 }
 
-// readFeed adds one reply to s.unread.
+// readFeed adds one reply to s.feed.
 func (s *stream) readFeed() error {
 	words := []string{"DS", "FEED", "READ", string(s.uploaded.Load().Position)}
 	if s.suspended {
 		words = append(words, "NOSCAN")
 	}
-	var reply respclient.Reply
-	read := new(respclient.Pipeline).Add(words...)
-	err := s.conn.Stream(read, func(_ int, in *respclient.Reader) (err error) {
-		if reply, err = in.ReadHeader(); err != nil || reply.IsError() {
-			return err
-		} else if reply.Kind != '$' || reply.N > respclient.MaxBulkBytes {
-			return respclient.ErrProtocol
-		}
-		if _, err = io.CopyN(&s.unread, in, reply.N); err == nil {
-			_, err = in.Discard(len("\r\n"))
-		}
-		return err
-	})
-	s.pacer.read += reply.N
-	s.drained = reply.N < fullReplyBytes
-	return cmp.Or(err, reply.Err())
+	n, err := fetchFeed(s.conn, &s.feed.unread, words...)
+	s.pacer.read += n
+	s.drained = n < fullReplyBytes
+	return err
 }
 
 // checkStop notices a request to stop, and leaves half of the time after it for the uploads.

@@ -1,0 +1,130 @@
+package e2e
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+// applicationsDir has programs that use job queues unmodified. Package rediscompat describes their protocol.
+const applicationsDir = "../internal/test/rediscompat/testdata/applications"
+
+// The databases of those programs.
+const sidekiqDB, asynqDB = 4, 6
+
+// jobQueue runs the client and the workers of one of those programs.
+type jobQueue struct {
+	t       *testing.T
+	program []string // with the port
+
+	client struct {
+		sync.Mutex
+		in   io.Writer
+		out  *bufio.Scanner
+		jobs []string // acknowledged
+	}
+	workers struct {
+		sync.Mutex
+		runs map[string]int // by job
+	}
+}
+
+func needSidekiq(t *testing.T) {
+	err := command(waitTimeout, "/usr/bin/ruby", "-e", "gem 'sidekiq'")
+	if err != nil && os.Getenv("CI") != "true" {
+		t.Skip("skipped: the package ruby-sidekiq is missing")
+	}
+	require.NoError(t, err)
+}
+
+func buildAsynq(t *testing.T) string {
+	path := filepath.Join(t.TempDir(), "asynq")
+	require.NoError(t, command(4*waitTimeout, "env", "CGO_ENABLED=0", "go", "build", "-C", applicationsDir+"/asynq", "-buildvcs=false", "-o", path, "."))
+	return path
+}
+
+// startJobQueue starts a client, and a worker for the queue "live".
+func startJobQueue(t *testing.T, program ...string) *jobQueue {
+	q := &jobQueue{t: t, program: program}
+	q.workers.runs = map[string]int{}
+	q.startWorker("live")
+	q.client.in, q.client.out = q.start()
+	return q
+}
+
+func (q *jobQueue) start(args ...string) (io.Writer, *bufio.Scanner) {
+	ctx, cancel := testbed.WithTimeout(q.t.Context(), 4*waitTimeout) // which also ends a wait for its output
+	cmd := exec.CommandContext(ctx, q.program[0], slices.Concat(q.program[1:], args)...)
+	cmd.Dir, cmd.Stderr = applicationsDir, q.t.Output()
+	in, err := cmd.StdinPipe()
+	require.NoError(q.t, err)
+	out, err := cmd.StdoutPipe()
+	require.NoError(q.t, err)
+	require.NoError(q.t, cmd.Start())
+	q.t.Cleanup(func() {
+		cancel()
+		_ = cmd.Wait()
+	})
+	return in, bufio.NewScanner(out)
+}
+
+func (q *jobQueue) startWorker(queue string) {
+	_, out := q.start(queue)
+	go func() {
+		for out.Scan() {
+			q.workers.Lock()
+			q.workers.runs[strings.TrimPrefix(out.Text(), "done ")]++
+			q.workers.Unlock()
+		}
+	}()
+}
+
+// awaitClient waits until the client takes jobs.
+func (q *jobQueue) awaitClient() {
+	for q.client.out.Scan() {
+		if q.client.out.Text() == "." {
+			return
+		}
+	}
+	q.t.Fatalf("%v has ended", q.program)
+}
+
+func (q *jobQueue) enqueue(queue string, jobs int) error {
+	c := &q.client
+	c.Lock()
+	defer c.Unlock()
+	for range jobs {
+		job := fmt.Sprint(queue, "/", len(c.jobs))
+		fmt.Fprintln(c.in, queue, job)
+		if !c.out.Scan() || c.out.Text() != "ok" {
+			return fmt.Errorf("%v did not enqueue %s: %q", q.program, job, c.out.Text())
+		}
+		c.jobs = append(c.jobs, job)
+	}
+	return nil
+}
+
+// awaitDoneOnce waits until each job of a queue has run exactly once. The client must be idle.
+func (q *jobQueue) awaitDoneOnce(queue string) {
+	require.NoError(q.t, testbed.Retry(q.t.Context(), waitTimeout, "all jobs are done", func(context.Context) error {
+		q.workers.Lock()
+		defer q.workers.Unlock()
+		for _, job := range q.client.jobs {
+			if strings.HasPrefix(job, queue+"/") && q.workers.runs[job] != 1 {
+				return fmt.Errorf("%v has run %s %d times", q.program, job, q.workers.runs[job])
+			}
+		}
+		return nil
+	}))
+}

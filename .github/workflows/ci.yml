@@ -65,7 +65,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version: "1.26"
-      - run: sudo deploy/needs.sh --install redis-tools
+      - run: sudo deploy/needs.sh --install redis-tools ruby-sidekiq
       - run: make test-e2e
       - uses: actions/upload-artifact@v4
         if: failure()

@@ -72,6 +72,12 @@ func printHistory(out io.Writer, h archive.History) {
 		fmt.Fprintf(out, "to undo the largest deletion (%s), run dsctl restore with the same selection and:\n  --missing --at %s --deleted-by %s\n",
 			health.Grouped(h.Largest.Deleted), h.Largest.Before, h.Largest.Until)
 	}
+	if len(h.Others) > 0 {
+		fmt.Fprintln(out, "that leaves these other deletions. Run it again for each one that belongs to the accident:")
+	}
+	for _, r := range h.Others {
+		fmt.Fprintf(out, "  (%s keys) --missing --at %s --deleted-by %s\n", health.Grouped(r.Deleted), r.Before, r.Until)
+	}
 }
 
 func printHistoryRows(w io.Writer, rows []archive.HistoryRow) {

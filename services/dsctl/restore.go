@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/distributedstorage/ds/internal/datatools/archive"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
@@ -63,6 +64,9 @@ func (r *restoreCmd) Run(s *session) error {
 	}
 	if o.Filter.IsSet() && res.Keys+res.Expired+res.Kept+res.DeletedLater == 0 && s.status == exitOK {
 		bar.note("no key in " + from.Name + " is selected: check --match and --db")
+		if policy.FromArchive {
+			bar.note("if the keys did not exist at that time, dsctl archive history with the same selection finds the --at")
+		}
 		s.status = exitNo
 	}
 	if res.Unmerged > 0 {
@@ -98,14 +102,22 @@ func (r *restoreCmd) choosePolicy(s *session) transfer.Policy {
 
 // loadLaterPoint downloads the selected keys at a time after the restore point.
 func (r *restoreCmd) loadLaterPoint(s *session, at pointTime) (*archive.Point, error) {
-	mark, err := at.findIn(s, r.archive)
-	if err != nil {
-		return nil, err
+	mark, err := r.findLaterPoint(s, at)
+	if err != nil { // the archive suggests other times as values of --at
+		return nil, errors.New(strings.ReplaceAll(err.Error(), "--at ", "--deleted-by "))
 	}
 	if mark.Segment <= r.point.Segment {
 		return nil, fmt.Errorf("its restore point %s is not after that of --at", mark)
 	}
 	return r.archive.Load(s.ctx, mark)
+}
+
+// findLaterPoint rounds a time up, because the point before it lacks the last deletions of the accident.
+func (r *restoreCmd) findLaterPoint(s *session, at pointTime) (archive.Mark, error) {
+	if at.segment != 0 {
+		return at.findIn(s, r.archive)
+	}
+	return r.archive.FindCovering(s.ctx, at.time)
 }
 
 func hasIntactKey(p *archive.Point, db int, key string) (bool, error) {

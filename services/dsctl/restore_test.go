@@ -32,6 +32,11 @@ func TestUndoKeepsLaterDeletions(t *testing.T) {
 	difftest.Transcript(t, s.addr, "DEL finished")
 	s.expect(exitFailed, "is not after", "restore", s.dir, "--missing", "--at", after, "--deleted-by", before)
 	s.expect(exitFailed, "needs --missing", "restore", s.dir, "--replace", "--at", before, "--deleted-by", after)
+	s.expect(exitNo, "archive history", "restore", s.dir, "--missing", "--at", after, "--match", "lost")
+	end, err := time.Parse(time.RFC3339, after)
+	require.NoError(t, err)
+	betweenPoints := end.Add(-time.Millisecond).Format(time.RFC3339Nano)
+	s.expect(exitOK, "1 keys would be", "restore", s.dir, "--missing", "--at", before, "--deleted-by", betweenPoints, "--dry-run")
 	s.expect(exitOK, `the list "queue" in database 0`, "restore", s.dir, "--missing", "--at", before, "--deleted-by", after)
 	require.Equal(t, fmt.Sprint(s.db.MGet(t.Context(), "lost", "finished").Val(), s.db.LLen(t.Context(), "queue").Val()), "[1 <nil>] 3")
 }

@@ -18,7 +18,9 @@ type History struct {
 	Rows []HistoryRow `json:"rows"`
 	// Largest is the burst that deleted most keys, unless none stands out.
 	Largest *HistoryRow `json:"largest_deletion,omitempty"`
-	Keys    int64       `json:"keys"` // at the end
+	// Others are the remaining large bursts, the latest first.
+	Others []HistoryRow `json:"other_deletions,omitempty"`
+	Keys   int64        `json:"keys"` // at the end
 
 	Expired     int64   `json:"expired"`
 	LastExpired KeyName `json:"last_expired,omitzero"`
@@ -65,7 +67,7 @@ func (a *Archive) ReadHistory(ctx context.Context, since, until time.Time, limit
 	if end == a.newest.Point {
 		err = cmp.Or(err, a.tailDefect)
 	}
-	h.Largest = findLargestDeletion(h.Rows, h.previous.Clock-first.Clock)
+	h.Largest, h.Others = rankBursts(findBursts(h.Rows, h.previous.Clock-first.Clock))
 	h.Rows = condenseRows(h.Rows, limit)
 	return h.History, err
 }

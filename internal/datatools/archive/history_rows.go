@@ -135,24 +135,40 @@ func continuesBurst(a, b *HistoryRow) bool {
 	return max(a.Deleted, b.Deleted) > trickleKeys && b.from-a.to < 1000
 }
 
-// findLargestDeletion joins the rows of the burst that has deleted most keys. It returns nil if none stands
-// out from the usual rate.
-func findLargestDeletion(rows []HistoryRow, periodMillis int64) (largest *HistoryRow) {
+// findBursts joins the rows of each burst of deletions that stands out from the usual rate.
+func findBursts(rows []HistoryRow, periodMillis int64) (bursts []HistoryRow) {
 	usual := findUsualRate(rows, periodMillis)
 	ordinary := 2*usual + 3*math.Sqrt(usual) // with room for random variation
-	var burst, last *HistoryRow
+	var last *HistoryRow
 	for i, r := range rows {
 		isTrickle := r.deletionRate() < 1 && !r.InGap
 		if isTrickle || r.deletionRate() <= ordinary {
 			continue
 		}
-		if burst != nil && continuesBurst(last, &r) {
-			r = burst.join(&r)
+		if last != nil && continuesBurst(last, &r) {
+			bursts[len(bursts)-1] = bursts[len(bursts)-1].join(&r)
+		} else {
+			bursts = append(bursts, r)
 		}
-		burst, last = &r, &rows[i]
-		if largest == nil || burst.Deleted >= largest.Deleted {
-			largest = burst
+		last = &rows[i]
+	}
+	return bursts
+}
+
+// rankBursts returns the burst that has deleted most keys, or nil. It also returns those that may be other
+// batches of the same accident, the latest first: mass deletions, and bursts of a comparable size.
+func rankBursts(bursts []HistoryRow) (largest *HistoryRow, others []HistoryRow) {
+	const comparableFactor = 10
+	for i, b := range bursts {
+		if largest == nil || b.Deleted >= largest.Deleted {
+			largest = &bursts[i]
 		}
 	}
-	return largest
+	for i, b := range slices.Backward(bursts) {
+		isComparable := b.Deleted > trickleKeys && comparableFactor*b.Deleted >= largest.Deleted
+		if &bursts[i] != largest && (isComparable || b.Deleted >= massKeys) {
+			others = append(others, b)
+		}
+	}
+	return largest, others
 }

@@ -86,6 +86,21 @@ func TestHistory(t *testing.T) {
 	require.Equal(t, describeRows(h), early)
 }
 
+func TestHistoryNamesEveryBatchOfADeletion(t *testing.T) {
+	s := newScript(t)
+	s.set(0, "abcdefghijk")
+	s.point() // 3
+	for _, batch := range []string{"abc", "defg", "hij", "k"} {
+		s.next.Time += burstPauseMillis + 2000
+		s.addTombstones(0, batch)
+		s.point()
+	}
+	h, err := open(t, s).ReadHistory(t.Context(), time.Time{}, time.Time{}, 1)
+	require.NoError(t, err)
+	require.Equal(t, h.Largest.Deleted, 4)
+	require.Equal(t, describeRows(History{Rows: h.Others}), "5 +0 ~0 <0 -3 0:h, 3 +0 ~0 <0 -3 0:a")
+}
+
 func TestHistoryOfTheSample(t *testing.T) {
 	store, _ := readSample(t, 1)
 	h, err := open(t, store).ReadHistory(t.Context(), time.Time{}, time.Time{}, 1)
@@ -110,10 +125,11 @@ func TestAnAccidentKeepsItsRowOnABusyStore(t *testing.T) {
 				rows = condenseRows(rows, minKeptRows)
 			}
 			if i == accident-1 {
-				require.Equal(t, findLargestDeletion(rows, 1000*i), nil)
+				require.Equal(t, len(findBursts(rows, 1000*i)), 0)
 			}
 		}
-		largest := findLargestDeletion(rows, 1000*seconds)
+		largest, others := rankBursts(findBursts(rows, 1000*seconds))
+		require.Equal(t, len(others), 0)
 		require.Equal(t, [2]int64{largest.Before.Segment, largest.Until.Segment}, [2]int64{accident, accident + 2})
 		rows = condenseRows(rows, 5)
 		require.Equal(t, slices.ContainsFunc(rows, func(r HistoryRow) bool { return r.Before.Segment == accident }), true)

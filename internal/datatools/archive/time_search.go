@@ -33,6 +33,24 @@ func (a *Archive) FindAt(ctx context.Context, t time.Time) (Mark, error) {
 	return s.findPoint(wanted)
 }
 
+// FindCovering is like FindAt, but returns the first restore point that has all changes up to a time.
+func (a *Archive) FindCovering(ctx context.Context, t time.Time) (Mark, error) {
+	m, err := a.FindAt(ctx, t)
+	if err != nil || m.At == t.UnixMilli() {
+		return m, err
+	}
+	for segment := m.Segment + 1; segment <= a.newest.Point.Segment; segment++ {
+		h, err := a.readHeader(ctx, segment)
+		if err != nil {
+			return Mark{}, err
+		}
+		if h.isPoint() {
+			return h.Point, nil
+		}
+	}
+	return m, nil // FindAt has waited for later changes
+}
+
 // FindExact returns the restore point that has both a time and a segment.
 func (a *Archive) FindExact(ctx context.Context, t time.Time, segment int64) (Mark, error) {
 	wanted := Mark{segment, t.UnixMilli()}

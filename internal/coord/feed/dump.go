@@ -24,7 +24,6 @@ const (
 	// repair throttle would all but stop it under saturating writers, whose records it must store meanwhile.
 	minDumpEffort, operationsPerEffort = 24, 4
 
-	failingMillis   = 1000   // how long the requests of a dump's scan may keep failing
 	barrierMillis   = 15_000 // how long a dump may wait for a barrier
 	abandonedMillis = 60_000 // how long its reader may send no request
 )
@@ -48,7 +47,7 @@ type dump struct {
 	adoption  uint64 // as in hold
 	losses    int
 	overflows int   // see maxOverflows
-	movingAt  int64 // when it was last seen not to be blocked, in monotonic milliseconds
+	movingAt  int64 // when it was last seen not to wait for a barrier, in monotonic milliseconds
 }
 
 // serveDump handles step.DumpOpen and step.DumpRead.
@@ -128,9 +127,11 @@ func (f *Feed) checkDump(d *dump, serving bool) string {
 	now := f.Time.MonoMillis
 	failing := d.scan != nil && d.scan.failure != fault.OK
 	waiting := !f.hasPassed(d.cut) || d.scan != nil && !f.hasPassed(d.scan.start)
-	if !failing && !waiting {
+	if !waiting {
 		d.movingAt = now
 	}
+	silence := now - d.askedAt
+	holdsTombstones := !d.caughtUp || !d.Suspect.empty()
 	switch {
 	case !serving:
 		return fault.NotServing.Text()
@@ -138,14 +139,24 @@ func (f *Feed) checkDump(d *dump, serving bool) string {
 		return "TRYAGAIN the store has lost records during the dump"
 	case d.overflows > maxOverflows:
 		return changes.CodeNoDump + " clients write faster than this connection receives their changes"
-	case now-d.askedAt > min(abandonedMillis, f.holdMillis()): // rule 6
-		return "TRYAGAIN the dump was not read for too long"
-	case failing && now-d.movingAt > failingMillis:
-		return d.scan.failure.Text()
+	case silence > abandonedMillis, holdsTombstones && silence > f.holdMillis(): // rule 6
+		return changes.CodeNoDump + " this connection receives the dump too slowly"
+	case failing:
+		return f.describeFailure(d.scan)
 	case now-d.movingAt > barrierMillis:
 		return "TRYAGAIN the writes before the dump have not become durable"
 	}
 	return ""
+}
+
+// describeFailure returns the error for a dump whose scan can't proceed. A scan gets fault.Busy for a corrupt
+// record while another replica is down. Ordinary commands report that key, and can save all others.
+func (f *Feed) describeFailure(sc *scan) string {
+	lacksReplica := f.Peers.ReadyCopies(sc.failedIn) != f.AllCopies(sc.failedIn)
+	if sc.failure == fault.Busy && lacksReplica {
+		return changes.CodeNoDump + " a record can't be read while one of its servers is down"
+	}
+	return sc.failure.Text()
 }
 
 // advanceDump makes the transitions of a dump. It runs at the end of a step, and so between two commits.

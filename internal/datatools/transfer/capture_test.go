@@ -75,3 +75,18 @@ func TestBackupSurvivesAFullBacklog(t *testing.T) {
 	require.Equal(t, len(file), 2*999)
 	require.Equal(t, file["0 k0"]+file["1 k1"]+file["0 k999"], last)
 }
+
+// The feed waits for the replica that may be intact, but the operator of a failing store needs the other keys.
+func TestBackupWithACorruptKeyAndAServerDown(t *testing.T) {
+	t.Parallel()
+	c := startStore(t, embed.RouterConfig{})
+	db := connect(t, c)
+	fill(t, db, 1000, "v")
+	run(t, db, "SET bad <corrupt>")
+	corruptEverywhere(t, c, "<corrupt>")
+	c.StopServer(c.Copies(0, "bad")[0])
+	res, err := transfer.Backup(t.Context(), addressOf(c), filepath.Join(t.TempDir(), "b.rdb"), quiet())
+	require.NoError(t, err)
+	require.Equal(t, res.Keys, 1000)
+	require.Equal(t, len(res.Damaged), 1)
+}

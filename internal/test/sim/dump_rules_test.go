@@ -67,7 +67,15 @@ func abandonDump(x *feedWorld) {
 	x.Pass(3000)
 	x.expectHeld(false)
 	x.ask(step.DumpRead)
-	x.expect(strings.HasPrefix(x.refusal, "TRYAGAIN"), "the late reader gets %q", x.refusal)
+	x.expect(strings.HasPrefix(x.refusal, changes.CodeNoDump), "the late reader gets %q", x.refusal)
+}
+
+func readDumpSlowly(x *feedWorld) {
+	x.stallDump()
+	x.Pass(6000)
+	x.readDump()
+	x.expect(x.refusal == "", "the slow reader gets %q", x.refusal)
+	x.expectPoints(0, "a=1")
 }
 
 func dumpBesideArchive(x *feedWorld) {

@@ -37,6 +37,7 @@ var feedChecks = []ruleCheck{
 	{"a reader can suspend a base", withFeed(suspendBase), nil},
 	{"a dump catches up after an overflow", withFeed(overflowDump, smallBacklog), []planted.Bug{"DumpWithoutHold"}},
 	{"an abandoned dump ends", withFeed(abandonDump, smallBacklog, shortHold), nil},
+	{"a dump that holds nothing outlasts the hold", withFeed(readDumpSlowly, smallBacklog, shortHold), nil},
 	{"a dump adds nothing to the archive", withFeed(dumpBesideArchive), nil},
 }
 

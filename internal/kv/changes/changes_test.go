@@ -10,7 +10,7 @@ import (
 
 // TestCutKeepsItsFormat: dsctl and the router may be of different releases.
 func TestCutKeepsItsFormat(t *testing.T) {
-	want := &Cut{Complete | HasLibraries, 300, 5, -1, []byte("p"), []Database{{9, 1}, {0, 0}}, []string{"lua"}}
+	want := &Cut{Complete | HasLibraries, 300, 5, -1, []byte("p"), []Database{{9, 1}, {0, 0}}, []string{"lua"}, nil}
 	b := want.Append(nil)
 	require.Equal(t, fmt.Sprintf("%x", b), "631a00000011ac0205ffffffffffffffffff010170020901000001036c7561")
 	if got, n, err := Decode(b, nil); err != nil || n != len(b) || !reflect.DeepEqual(got, want) {
@@ -27,4 +27,10 @@ func TestCutKeepsItsFormat(t *testing.T) {
 			t.Errorf("a length of %d: %v", b[1], err)
 		}
 	}
+}
+
+func TestCutCarriesDeletionCounts(t *testing.T) {
+	got, _, err := Decode((&Cut{Deleted: []uint64{0, 300}}).Append(nil), nil)
+	require.NoError(t, err)
+	require.Equal(t, fmt.Sprint(got.Deleted), "[0 300]")
 }

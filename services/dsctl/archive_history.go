@@ -68,15 +68,15 @@ func printHistory(out io.Writer, h archive.History) {
 		fmt.Fprintf(out, "expired: %s, the last at %s: %s in database %d\n",
 			health.Grouped(h.Expired), archive.Mark{At: h.LastExpiry}, quoteExample(h.LastExpired), h.LastExpired.DB)
 	}
-	if h.Largest != nil {
-		fmt.Fprintf(out, "to undo the largest deletion (%s), run dsctl restore with the same selection and:\n  --missing --at %s --deleted-by %s\n",
-			health.Grouped(h.Largest.Deleted), h.Largest.Before, h.Largest.Until)
-	}
 	if len(h.Others) > 0 {
-		fmt.Fprintln(out, "that leaves these other deletions. Run it again for each one that belongs to the accident:")
+		fmt.Fprintln(out, "other large deletions, each of which needs its own restore if it belongs to the accident:")
 	}
 	for _, r := range h.Others {
 		fmt.Fprintf(out, "  (%s keys) --missing --at %s --deleted-by %s\n", health.Grouped(r.Deleted), r.Before, r.Until)
+	}
+	if h.Largest != nil {
+		fmt.Fprintf(out, "to undo the largest deletion (%s), run dsctl restore with the same selection and:\n  --missing --at %s --deleted-by %s\n",
+			health.Grouped(h.Largest.Deleted), h.Largest.Before, h.Largest.Until)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/datatools/archive"
 	"github.com/distributedstorage/ds/internal/test/difftest"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
@@ -74,4 +75,13 @@ func TestOnePushDoesNotUndoTheLossOfAQueue(t *testing.T) {
 	difftest.Transcript(t, s.addr, "LTRIM queue 0 1", "FLUSHALL")
 	s.expect(exitOK, "1 keys restored", "restore", s.dir, "--before-flush", "--missing")
 	require.Equal(t, s.db.LLen(t.Context(), "queue").Val(), 2)
+}
+
+func TestHistoryEndsWithTheLargestDeletion(t *testing.T) {
+	largest := archive.HistoryRow{Deleted: 9, Before: archive.Mark{At: 1000}, Until: archive.Mark{At: 2000}}
+	other := archive.HistoryRow{Deleted: 8, Before: archive.Mark{At: 8000}, Until: archive.Mark{At: 9000}}
+	var out strings.Builder
+	printHistory(&out, archive.History{Largest: &largest, Others: []archive.HistoryRow{other}})
+	got := regexp.MustCompile(`--at \S+`).FindAllString(out.String(), -1)
+	require.Equal(t, strings.Join(got, ", "), fmt.Sprintf("--at %s, --at %s", other.Before, largest.Before))
 }

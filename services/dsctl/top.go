@@ -14,7 +14,7 @@ import (
 
 type topCmd struct {
 	Rows   int           `help:"Rows in each table." default:"10"`
-	Scan   int64         `help:"About how many keys to examine for their size and depth; 0 examines all." default:"10000"`
+	Scan   int64         `help:"About how many keys to examine for their size; queues are searched among 100 times as many. 0 examines all." default:"10000"`
 	Sample time.Duration `help:"How long to watch commands for the hottest keys; 0 skips that." default:"1s"`
 }
 
@@ -50,6 +50,11 @@ func printTop(out io.Writer, r *top.Report) {
 	printRanking(out, "Largest keys, among "+scope, "DB\tKEY\tTYPE\tSIZE", r.Largest, func(w io.Writer, k top.LargeKey) {
 		fmt.Fprintf(w, "%d\t%s\t%s\t%s\n", k.DB, formatWord(k.Key), k.Type, formatSize(k.Bytes))
 	})
+	prefixTitle := "\nSize by key prefix"
+	if !r.Complete {
+		prefixTitle += ", estimated from " + scope
+	}
+	printRanking(out, prefixTitle, "DB\tPREFIX\tKEYS\tSIZE", r.Prefixes, printPrefix)
 	if r.SampledSeconds > 0 {
 		title := fmt.Sprintf("\nHottest keys, in a sample of %s over %.2f s", health.Count(r.SampledCommands, "command"), r.SampledSeconds)
 		printRanking(out, title, "DB\tKEY\tREADS\tWRITES", r.Hottest, func(w io.Writer, k top.HotKey) {
@@ -57,10 +62,14 @@ func printTop(out io.Writer, r *top.Report) {
 		})
 	}
 	printRanking(out, "\nSlowest commands in the slow log", "DURATION\tAT\tCLIENT\tCOMMAND", r.Slowest, printSlowCommand)
+	unseen := "larger keys and other queues"
+	if r.AllQueues && !r.Complete {
+		scope, unseen = "all keys", "larger keys"
+	}
 	title := fmt.Sprintf("\nQueues, %d of %s found among %s", len(r.Queues), health.Grouped(r.QueuesFound), scope)
 	printRanking(out, title, "DB\tKEY\tTYPE\tDEPTH\tBLOCKED\tGROUP\tCONSUMERS\tPENDING\tLAG", r.Queues, printQueue)
 	if !r.Complete && r.Keys > r.Examined {
-		fmt.Fprintf(out, "\nThe store has %s, so larger keys and other queues may exist. --scan 0 examines all.\n", health.Count(r.Keys, "key"))
+		fmt.Fprintf(out, "\nThe store has %s, so %s may exist. --scan 0 examines all.\n", health.Count(r.Keys, "key"), unseen)
 	}
 }
 
@@ -76,6 +85,14 @@ func printRanking[T any](out io.Writer, title, header string, rows []T, printRow
 			printRow(w, row)
 		}
 	})
+}
+
+func printPrefix(w io.Writer, p top.Prefix) {
+	name := "(other keys)"
+	if p.Prefix != "" {
+		name = formatWord(p.Prefix) + "*"
+	}
+	fmt.Fprintf(w, "%d\t%s\t%s\t%s\n", p.DB, name, health.Grouped(p.Keys), formatSize(p.Bytes))
 }
 
 func printSlowCommand(w io.Writer, c top.SlowCommand) {

@@ -41,3 +41,22 @@ func TestTop(t *testing.T) {
 	expect("--json", exitOK, `"key": { "base64": "YmlnG/8=" }`, `"complete": true`)
 	expect("--user limited --password pw", exitNo, "hottest keys: NOPERM", "jobs list 3")
 }
+
+func TestTopFindsQueuesBeyondItsSample(t *testing.T) {
+	c := embedtest.New(t, embed.RouterConfig{Databases: 1})
+	db := redis.NewClient(&redis.Options{Addr: c.Addr(), ReadTimeout: embedtest.Limit})
+	defer db.Close()
+	require.NoError(t, db.Eval(t.Context(), `for i = 1000, 2999 do redis.call('SET', 'session:' .. i, 'x') end
+		for i = 1, 3 do
+			redis.call('RPUSH', 'queue:l' .. i, 'x')
+			redis.call('ZADD', 'queue:z' .. i, 1, 'x')
+			redis.call('XADD', 'queue:x' .. i, '*', 'f', 'v')
+		end
+		return 1`, nil).Err())
+	out, notes, _ := dsctl(c.Addr(), strings.Fields("--timeout 1m top --sample 0 --scan 100")...)
+	for _, want := range []string{"Queues, 9 of 9 found among all keys", "estimated from a sample", "0 session:* 2,000 ", "0 queue:* 9 "} {
+		if !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
+			t.Errorf("want %q in:\n%s%s", want, out, notes)
+		}
+	}
+}

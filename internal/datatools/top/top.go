@@ -42,11 +42,13 @@ type Report struct {
 	SampledCommands int64   `json:"sampled_commands"`
 	SampledSeconds  float64 `json:"sampled_seconds"`
 	QueuesFound     int64   `json:"queues_found"`
+	AllQueues       bool    `json:"all_queues"` // every queue was found
 
-	Largest []LargeKey    `json:"largest"`
-	Hottest []HotKey      `json:"hottest"`
-	Slowest []SlowCommand `json:"slowest"`
-	Queues  []Queue       `json:"queues"`
+	Largest  []LargeKey    `json:"largest"`
+	Prefixes []Prefix      `json:"prefixes"`
+	Hottest  []HotKey      `json:"hottest"`
+	Slowest  []SlowCommand `json:"slowest"`
+	Queues   []Queue       `json:"queues"`
 
 	Missing []string `json:"missing,omitempty"` // the parts that the store refused, with the reasons
 }
@@ -102,6 +104,9 @@ type collector struct {
 	active     map[queues.Key]bool  // hot or awaited, and so examined whether or not the scan reaches them
 	consumed   []Queue              // the deepest of those with blocked clients or groups
 	unreadable int64
+
+	prefixes     prefixSizes
+	missesQueues bool // a search by type has reached its limit
 }
 
 // Collect builds a report. A part that the store refuses is listed in Report.Missing, and is not an error.
@@ -116,8 +121,8 @@ func Collect(ctx context.Context, e respclient.Endpoint, o Options) (*Report, er
 		return nil, err
 	}
 	defer conn.Close()
-	c := collector{Options: o, conn: adapt(conn), active: map[queues.Key]bool{}}
-	c.report = Report{Largest: []LargeKey{}, Hottest: []HotKey{}, Slowest: []SlowCommand{}, Queues: []Queue{}}
+	c := collector{Options: o, conn: adapt(conn), active: map[queues.Key]bool{}, prefixes: prefixSizes{}}
+	c.report = Report{Largest: []LargeKey{}, Prefixes: []Prefix{}, Hottest: []HotKey{}, Slowest: []SlowCommand{}, Queues: []Queue{}}
 	for _, part := range []struct {
 		name string
 		read func() error

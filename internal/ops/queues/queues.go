@@ -104,8 +104,8 @@ func (c Conn) CountBlocked() (map[Key]int64, error) {
 }
 
 // Scan returns about count keys and the next cursor. The cursor is empty at the start and at the end.
-func (c Conn) Scan(db int, cursor string, count int) (names []string, next string, _ error) {
-	reply, err := c.Call(db, "SCAN", cmp.Or(cursor, "0"), "COUNT", strconv.Itoa(count))
+func (c Conn) Scan(db int, cursor string, count int, options ...string) (names []string, next string, _ error) {
+	reply, err := c.Call(db, append([]string{"SCAN", cmp.Or(cursor, "0"), "COUNT", strconv.Itoa(count)}, options...)...)
 	if len(reply.Items) != 2 {
 		return nil, cursor, cmp.Or(err, errors.New("unexpected reply to SCAN"))
 	}

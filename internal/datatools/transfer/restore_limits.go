@@ -33,6 +33,9 @@ func (r *restoration) checkLimits(ctx context.Context, c *respclient.Conn) error
 		if err := checkCollections(c); err != nil {
 			return err
 		}
+		if err := r.checkCreation(c); err != nil {
+			return err
+		}
 	}
 	if err := r.checkExisting(ctx, c); err != nil {
 		return err
@@ -123,6 +126,20 @@ func checkCollections(c *respclient.Conn) error {
 		case err != nil && !hasErrorPrefix(err, "WRONGTYPE"):
 			return err
 		}
+	}
+	return err
+}
+
+// checkCreation fails if --missing can't create collections. Any other restore then relies on checkExisting
+// alone, so that the permissions for release 0.4.0 are enough.
+func (r *restoration) checkCreation(c *respclient.Conn) error {
+	if !r.createsOnly() {
+		return nil
+	}
+	reply, err := c.Ask("RENAMENX", staging.Prefix, staging.Prefix)
+	r.cannotCreate = reply.HasCode("NOPERM") || hasErrorPrefix(reply.Err(), "ERR unknown command")
+	if r.cannotCreate && r.Mode == KeepExisting {
+		return fmt.Errorf("--missing needs RENAMENX on the keys %s*: %w", staging.Prefix, reply.Err())
 	}
 	return err
 }

@@ -165,3 +165,17 @@ func TestRestoreToAnotherDatabase(t *testing.T) {
 	require.ErrorContains(t, restore(1, line), `"k" in database 1`)
 	require.Equal(t, db.Get(ctx, "k").Val(), "live")
 }
+
+func TestRestoreWithoutRenameNX(t *testing.T) {
+	t.Parallel()
+	c := startStore(t, embed.RouterConfig{})
+	run(t, connect(t, c), "ACL SETUSER u on >pw ~* +@all -renamenx")
+	a, o := transfer.Address{Host: c.Addr(), User: "u", Password: "pw"}, quiet()
+	o.Filter.Databases = []int{0}
+	const lines = `{"key":"s","value":"v"}{"key":"l","type":"list","value":["x"]}`
+	_, err := restoreLines(t, a, lines, onlyMissing, o)
+	require.ErrorContains(t, err, "Nothing was restored")
+	res, err := restoreLines(t, a, lines, transfer.Policy{FromArchive: true}, o)
+	require.NoError(t, err)
+	require.Equal(t, res.Keys, 2)
+}

@@ -32,6 +32,7 @@ var refused = []group{
 	{"the store can't be a replica of a Redis: dsctl copy imports its data", "replicaof slaveof"},
 	{"the store has no Redis replicas: --duplication sets the number of its own", "min-replicas-to-write min-slaves-to-write"},
 	{"the store has no modules", "loadmodule"},
+	{"the store imports only the files in dir: name a dump with dbfilename", "preload-file"},
 	{"the store has the cipher suites of Go's TLS library, and can't restrict them", "tls-ciphers tls-ciphersuites"},
 	{"the store reads only unencrypted keys: decrypt it with openssl pkey", "tls-key-file-pass"},
 	{"put the certificates into one file, and name it with tls-ca-cert-file", "tls-ca-cert-dir"},
@@ -54,7 +55,10 @@ var unneeded = []group{
 	{"the store has its own data structures and memory management", `*-max-listpack-* *-max-ziplist-* *-max-intset-entries
 		list-compress-depth hll-sparse-max-bytes stream-node-max-* lazyfree-* activerehashing activedefrag active-defrag-*
 		active-expire-effort jemalloc-bg-thread disable-thp hz dynamic-hz lfu-log-factor lfu-decay-time
-		maxmemory-eviction-tenacity lazyexpire-* stream-idmp-* key-memory-histograms hash-seed`},
+		maxmemory-eviction-tenacity lazyexpire-* stream-idmp-* key-memory-histograms hash-seed hash-*-template-*
+		array-slice-size array-sparse-*`},
+	{"the store has no modules", "search-* ts-* bf-* cf-* vset-*"},
+	{"the store has no BACKUP command", "backupdirname backup-sealed-ttl"},
 	{"--answer-budget and --large-budget limit the memory of clients", `client-output-buffer-limit client-query-buffer-limit
 		maxmemory-clients`},
 	{"the store runs in the foreground, and logs to standard error", `daemonize supervised pidfile logfile syslog-* log-format
@@ -63,7 +67,8 @@ var unneeded = []group{
 		debug-context enable-debug-assert req-res-logfile`},
 	{"the store tunes its threads and connections itself", `io-threads* events-per-io-thread prefetch-batch-max-size *cpulist
 		tcp-backlog tcp-keepalive max-new-*connections-per-cycle tls-session-* tls-dh-params-file tls-prefer-server-ciphers
-		mptcp lookahead min-*-avoid-copy-reply* rdma-*`},
+		mptcp lookahead min-*-avoid-copy-reply* rdma-* server-threads server-thread-affinity min-clients-per-thread
+		active-client-balancing`},
 	{"the store has no DEBUG, modules or settings that clients could point at files", `enable-debug-command
 		enable-module-command enable-protected-configs`},
 	{"the store always measures latency, and logs only slow commands", "latency-tracking* commandlog-* slowlog-entry-*"},
@@ -71,7 +76,7 @@ var unneeded = []group{
 }
 
 // listValue matches the words of the unneeded directives that take several: numbers, sizes and keywords.
-var listValue = regexp.MustCompile(`(?i)^(-?[0-9.]+[kmg]?b?|""|''|normal|replica|slave|pubsub|default|save|nosave|now|force|safe|failover)$`)
+var listValue = regexp.MustCompile(`(?i)^(-?[0-9.]+[kmg]?b?|""|''|normal|replica|slave|pubsub|default|save|nosave|now|force|safe|failover|cpu|net|mem)$`)
 
 // hasStrayWords reports whether an unneeded directive has more than its own values. A missing quote or line
 // break may have put requirepass there.

@@ -124,6 +124,9 @@ func (t *Translation) addDirective(d Directive) error {
 		t.skipDirective(d.Name, "the store accepts only TLSv1.2 and TLSv1.3")
 		return nil
 	}
+	if loadsBundledModule(d) {
+		return t.skipBundledModule(d)
+	}
 	if reason := findReason(refused, d.Name); reason != "" {
 		if !slices.Contains([]string{"", "0", "off", "no", "no one"}, strings.ToLower(all)) {
 			return errors.New(reason)

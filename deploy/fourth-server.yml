@@ -5,13 +5,14 @@
 # To remove the server, run `deploy/dsctl resize 3 --wait` before you stop it.
 #
 # Once COMPOSE_FILE is set, Compose ignores docker-compose.override.yml, where stores of release 0.3.0 have their
-# password. A Compose file cannot test whether that file exists, so this one requires DS_OVERRIDE_CHECKED.
+# password. A Compose file cannot test whether that file exists, so the routers look for it in DS_COMPOSE_DIR.
 # See "Override files" in docs/installation.md.
 services:
+  router:
+    environment: {DS_COMPOSE_DIR: /compose, DS_OVERRIDE_CHECKED: "${DS_OVERRIDE_CHECKED:-}"}
+    volumes: [".:/compose:ro"]
   server-3:
     extends: {file: docker-compose.yml, service: server-0}
-    labels:
-      ds.override-checked: "${DS_OVERRIDE_CHECKED:?COMPOSE_FILE makes Compose ignore docker-compose.override.yml, which may hold your password. If you have that file, see Override files in docs/installation.md. Otherwise add DS_OVERRIDE_CHECKED=yes to .env}"
     # The list serves one router or three: a server skips the names that do not resolve.
     environment: ["DS_ROUTER=router:7400,router-1:7400,router-2:7400", DS_NUMBER=3]
     volumes: ["server-3:/data"]

@@ -3,7 +3,9 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -41,20 +43,38 @@ func TestPlainComposeKeepsThePassword(t *testing.T) {
 	for file, routers := range map[string]int{"deploy/three-routers.yml": 3, "deploy/fourth-server.yml": 1} {
 		s, err := testbed.NewContainers(t.Context(), "..", "ds-e2e", file)
 		require.NoError(t, err)
-		s.Set("DS_REQUIREPASS_FILE=./password")
+		s.Set("DS_REQUIREPASS_FILE=./password", "DS_OVERRIDE_CHECKED=")
 		out, err := s.Compose(t.Context(), "config")
 		require.NoError(t, err)
 		out, _, _ = strings.Cut(out, "\nx-") // the Compose plugin also prints the anchors
-		for _, line := range []string{"DS_REQUIREPASS_FILE: ./password", "DS_PASSWORD_MARKER: /private/"} {
+		for _, line := range []string{"DS_REQUIREPASS_FILE: ./password", "DS_PASSWORD_MARKER: /private/", "DS_COMPOSE_DIR: /compose"} {
 			if n := strings.Count(out, line); n != routers {
 				t.Errorf("%s: %d of %d routers have %s", file, n, routers, line)
 			}
 		}
-		s.Set("DS_OVERRIDE_CHECKED=")
-		if _, err := s.Compose(t.Context(), "config"); !strings.Contains(fmt.Sprint(err), "may hold your password") {
-			t.Errorf("%s without DS_OVERRIDE_CHECKED: %v", file, err)
-		}
 	}
+}
+
+// TestPlainComposeWithoutPassword checks that a router starts, unless Compose has skipped an override file.
+func TestPlainComposeWithoutPassword(t *testing.T) {
+	parallelDockerTest(t)
+	ctx, dir := context.Background(), t.TempDir()
+	require.NoError(t, os.Chmod(dir, 0o755))
+	require.NoError(t, exec.CommandContext(ctx, "cp", "-r", "../docker-compose.yml", "../deploy", dir).Run())
+	s, err := testbed.NewContainers(ctx, dir, "ds-e2e", "deploy/three-routers.yml", "deploy/fourth-server.yml")
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, s.Destroy(ctx)) })
+	s.Set("DS_OVERRIDE_CHECKED=")
+	require.Success(t)(s.Compose(ctx, "up", "-d", "router"))
+	require.NoError(t, testbed.Until(ctx, waitTimeout, "the router runs", func(ctx context.Context) (bool, string) {
+		out, err := s.Compose(ctx, "exec", "-T", "router", "/router", "healthcheck")
+		return err == nil, fmt.Sprint(out, err)
+	}))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "docker-compose.override.yml"), nil, 0o600))
+	limited, cancel := context.WithTimeout(ctx, waitTimeout)
+	defer cancel()
+	_, err = s.Compose(limited, "run", "--rm", "-T", "router-1")
+	require.ErrorContains(t, err, "the project has docker-compose.override.yml")
 }
 
 // TestPublishedPorts checks that every router publishes its client and ops ports, and a TLS port only with

@@ -115,10 +115,14 @@ func TestChartHasTheVersionOfTheRelease(t *testing.T) {
 	}
 }
 
-func TestChartDefaultsToTheImagesOfItsVersion(t *testing.T) {
-	for name, pod := range render(t, "ds", "").listPods() {
-		if image, _ := pod.get("spec.containers.0.image").(string); !strings.HasSuffix(image, ":"+build.Release) {
-			t.Errorf("%s runs %q", name, image)
+// A checkout runs the images of make images. release.sh empties the tag.
+func TestChartChoosesItsImages(t *testing.T) {
+	for values, tag := range map[string]string{"": "local", "image.tag=": build.Release} {
+		for name, pod := range render(t, "ds", values).listPods() {
+			image, _ := pod.get("spec.containers.0.image").(string)
+			if !strings.HasSuffix(image, ":"+tag) {
+				t.Errorf("with %q, %s runs %q", values, name, image)
+			}
 		}
 	}
 }

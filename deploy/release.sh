@@ -160,6 +160,8 @@ done
 if [ "${CHART:-}" != no ]; then
 	cp -r deploy/helm "$work/chart"
 	sed -i "s,^  registry: \"\",  registry: \"${prefix%/}\"," "$work/chart/values.yaml"
+	sed -i 's/^  tag: local .*/  tag: "" # by default the version of the chart/' "$work/chart/values.yaml"
+	grep -q '^  tag: ""' "$work/chart/values.yaml" || no "cannot reset image.tag in the chart's values.yaml"
 	helm package --version "$version" --app-version "$version" --destination "$work" "$work/chart" >/dev/null
 	tar -xmf "$work/ds-$version.tgz" -C "$work" # Helm dates the files with the current time
 	pack ds >"$dist/ds-$version.tgz"

@@ -8,7 +8,7 @@ replicationFactor: 2
 # The images are REGISTRY/ds-router:TAG and REGISTRY/ds-server:TAG.
 image:
   registry: ""
-  tag: "" # by default the chart's version; `make images` builds the tag "local"
+  tag: local # the tag of `make images`; "" is the chart's version, and the default in a released chart
   pullPolicy: IfNotPresent
   pullSecrets: [] # such as [{name: registry-login}]
 

@@ -57,6 +57,9 @@ func NewBuffer(t kv.Type) *Buffer {
 	return &Buffer{kind: t, seed: maphash.MakeSeed(), maxBytes: runBytes}
 }
 
+// LimitMemory lowers how many bytes the buffer sorts in memory.
+func (b *Buffer) LimitMemory(bytes int) { b.maxBytes = min(b.maxBytes, bytes) }
+
 // Reset empties the buffer for another collection, and releases its disk space.
 func (b *Buffer) Reset(t kv.Type) {
 	if b.file != nil {
@@ -197,8 +200,9 @@ func (b *Buffer) merge(visit func(*dump.Member) error) (err error) {
 		err = b.spill()
 	}
 	var queue []*run
+	readBytes := min(max(b.maxBytes/max(1, len(b.runEnds)), 1<<10), 32<<10)
 	for i, start := 0, int64(0); i < len(b.runEnds) && err == nil; i, start = i+1, b.runEnds[i] {
-		r := &run{index: i, reader: bufio.NewReaderSize(io.NewSectionReader(b.file, start, b.runEnds[i]-start), 32<<10)}
+		r := &run{index: i, reader: bufio.NewReaderSize(io.NewSectionReader(b.file, start, b.runEnds[i]-start), readBytes)}
 		queue, err = r.enqueue(queue)
 	}
 	var encoded []byte

@@ -64,7 +64,7 @@ func (r *replay) loadFile(ctx context.Context, path string) error {
 	}
 	defer c.Close()
 	for in := aof.NewReader(io.NewSectionReader(file, dumpBytes, math.MaxInt64-dumpBytes)); ; {
-		batch, end := readBatch(in)
+		batch, end := r.readBatch(in)
 		if err := r.runBatch(c, batch); err != nil || end == io.EOF {
 			return err
 		} else if end != nil {
@@ -74,16 +74,30 @@ func (r *replay) loadFile(ctx context.Context, path string) error {
 }
 
 // readBatch returns the next commands, also together with an error.
-func readBatch(in *aof.Reader) (batch [][]string, err error) {
-	for bytes := 0; err == nil && len(batch) < pageKeys && bytes < replayBytes; {
+func (r *replay) readBatch(in *aof.Reader) (batch [][]string, err error) {
+	for bytes := 0; err == nil && len(batch) < pageKeys && bytes < r.limitToWindow(replayBytes, 1); {
 		var commands [][]string
 		commands, err = in.Next()
-		for _, word := range slices.Concat(commands...) {
-			bytes += len(word)
+		if r.Omits != nil {
+			commands = r.dropOmitted(commands)
 		}
+		bytes += measureCommands(commands)
 		batch = append(batch, commands...)
 	}
 	return batch, err
+}
+
+// dropOmitted removes the commands on omitted keys. No other key may depend on those.
+func (r *replay) dropOmitted(commands [][]string) (kept [][]string) {
+	for _, words := range commands {
+		for _, part := range aof.SplitByKey(words) {
+			keys := aof.FindKeys(part)
+			if len(keys) == 0 || !r.Omits([]byte(keys[0])) {
+				kept = append(kept, part)
+			}
+		}
+	}
+	return kept
 }
 
 func (r *replay) runBatch(c *respclient.Conn, batch [][]string) error {

@@ -101,6 +101,9 @@ func (c *collectionLoader) put(e entry, r *dump.Record) error {
 
 // putSmall writes a collection in one transaction.
 func (c *collectionLoader) putSmall(e entry, r *dump.Record, adds [][]string) error {
+	if err := c.awaitWindow(c.lanes, measureCommands(adds)); err != nil {
+		return err
+	}
 	switch {
 	case adds == nil:
 		return c.dropExpired(c.lanes, e, r)

@@ -42,6 +42,7 @@ type restoration struct {
 	cannotCreate    bool        // the user can't write a collection on the condition that its key is absent
 	countsEvictions bool        // maxmemory is set, and the user may read INFO
 	sent            int64       // the most records that an attempt has sent
+	inFlight        int         // bytes; see awaitWindow
 	libraries       [][]byte    // that remain to be loaded
 	result          Restored
 }
@@ -137,6 +138,9 @@ func (r *restoration) forEachTarget(ctx context.Context, visit func(number int64
 		if r.Mode == KeepExisting && r.content.superseded.has(number) {
 			return nil
 		}
+		if r.Omits != nil && r.Omits(record.Key) {
+			return nil
+		}
 		target = *record
 		if r.ToDB != nil {
 			target.DB = *r.ToDB
@@ -159,6 +163,9 @@ func (r *restoration) write(ctx context.Context) error {
 	defer l.close()
 	collections := &collectionLoader{restoration: r, ctx: ctx, lanes: l, buffer: staging.NewBuffer(kv.TypeSet)}
 	defer collections.close()
+	if r.WindowBytes > 0 {
+		collections.buffer.LimitMemory(r.WindowBytes)
+	}
 	var sent int64
 	for current := range stages {
 		if !r.content.hasStage[current] {
@@ -198,6 +205,9 @@ func (r *restoration) write(ctx context.Context) error {
 // dropExpired handles a record that has expired, or has no members.
 func (r *restoration) dropExpired(l loader, e entry, record *dump.Record) error {
 	r.ledger.settle(e, outcomeExpired)
+	if err := r.awaitWindow(l, len(record.Key)); err != nil {
+		return err
+	}
 	switch {
 	case !r.deletesExpired():
 		return nil
@@ -209,6 +219,9 @@ func (r *restoration) dropExpired(l loader, e entry, record *dump.Record) error 
 }
 
 func (r *restoration) putString(l loader, e entry, record *dump.Record) error {
+	if err := r.awaitWindow(l, len(record.Key)+int(record.Size)); err != nil {
+		return err
+	}
 	if !r.createsOnly() {
 		r.ledger.settle(e, outcomeWritten)
 		return l.laneFor(record).SendSet(record)

@@ -29,7 +29,10 @@ func (r *restoration) checkLimits(ctx context.Context, c *respclient.Conn) error
 	if err := r.checkSizes(c, maxValue); err != nil {
 		return err
 	}
-	if r.batch = staging.BatchLimit(maxValue); has.largestCollection > 0 {
+	r.batch = staging.BatchLimit(maxValue)
+	r.batch.Members = r.limitToWindow(r.batch.Members, bytesPerMember)
+	r.batch.Bytes = int64(r.limitToWindow(int(r.batch.Bytes), 2))
+	if has.largestCollection > 0 {
 		if err := checkCollections(c); err != nil {
 			return err
 		}

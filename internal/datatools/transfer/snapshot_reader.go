@@ -23,6 +23,9 @@ type Options struct {
 	DryRun          bool   // a restore ends after its checks
 	Filter          Filter // of a restore or export
 
+	WindowBytes int                   // limits the memory for the writes that a restore has in progress; 0 = none
+	Omits       func(key []byte) bool // unless nil, selects keys that a restore or replay does not write
+
 	Progress  func(done, all int64) // called after each page with the keys done and the total
 	Verifying func(read int64)      // unless nil, called with the progress of the first pass over a source
 	Loading   func(done, all int64) // unless nil, called with the members of a large collection that is restored

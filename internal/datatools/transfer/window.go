@@ -1,0 +1,33 @@
+package transfer
+
+// The estimated memory that a store needs for a write in progress, beside its data.
+const bytesPerKey, bytesPerMember = 1 << 10, 256
+
+// limitToWindow returns n, or fewer if n items of this size exceed Options.WindowBytes.
+func (o Options) limitToWindow(n, itemBytes int) int {
+	if o.WindowBytes == 0 {
+		return n
+	}
+	return max(1, min(n, o.WindowBytes/itemBytes))
+}
+
+// awaitWindow waits until the write of a key with so many bytes fits into Options.WindowBytes, or is alone.
+func (r *restoration) awaitWindow(l loader, bytes int) error {
+	r.inFlight += bytesPerKey + bytes
+	if r.WindowBytes == 0 || r.inFlight <= r.WindowBytes {
+		return nil
+	}
+	r.inFlight = bytesPerKey + bytes
+	return l.drain()
+}
+
+// measureCommands estimates the memory that a store needs to run commands.
+func measureCommands(commands [][]string) (bytes int) {
+	for _, words := range commands {
+		bytes += bytesPerKey
+		for _, word := range words {
+			bytes += len(word) + bytesPerMember/2
+		}
+	}
+	return bytes
+}

@@ -20,6 +20,8 @@ const (
 	childStopTimeout = 250 * time.Millisecond
 	// maxChildOutput limits the characters of dsctl's output in a line of the log.
 	maxChildOutput = 4096
+	// Below a memory limit of smallHeapBytes, a child saves memory rather than time: it shares the container.
+	smallHeapBytes = 128 << 20
 )
 
 // childCommand prepares dsctl as a child process, whose connections go to serve. The child stops when its
@@ -43,6 +45,9 @@ func childCommand(ctx context.Context, serve func(net.Conn), args ...string) (cm
 	cmd = exec.CommandContext(ctx, program, append([]string{"--addr", endpoint.Parent}, args...)...)
 	cmd.Args[0] = "dsctl"                      // under another name, it may act as a Redis program
 	cmd.Env = []string{"DS_STOP_WITH_STDIN=1"} // none of the router's settings
+	if debug.SetMemoryLimit(-1) < smallHeapBytes {
+		cmd.Env = append(cmd.Env, "GOGC=25", "GOMAXPROCS=1")
+	}
 	cmd.Stdin, cmd.Cancel, cmd.WaitDelay = stdin, listener.Close, childStopTimeout
 	return cmd, func() {
 		_, _ = listener.Close(), stdin.Close()

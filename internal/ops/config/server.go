@@ -15,6 +15,7 @@ type Server struct {
 	Zone       string // empty = a zone of its own
 	Ops        string // listen address
 	Data       string
+	Salvage    bool  // recover what is readable if the volume is damaged
 	Memory     int64 // bytes that the process may use, half of them for keys; 0 = no limit
 	Logging    Log
 	Summary
@@ -50,6 +51,8 @@ func (s *Server) rows() []Setting {
 			help: "Address of the HTTP port for /healthz, /readyz and /metrics. /debug/pprof is served on loopback only."},
 		{flag: "data", value: checked(&s.Data, (*validator).directory), initial: "/data",
 			help: "Data directory of this server."},
+		{flag: "salvage", value: boolean(&s.Salvage),
+			help: "Verify the data directory at the start, and recover what is readable if it is damaged. The original files are kept in a subdirectory."},
 		{flag: "memory-limit", flagAlias: "max-memory", value: budget(&s.Memory, 32<<20, 1<<40, 1, 1<<40), initial: auto,
 			help: "RAM that this server may use, 32MiB … 1TiB; auto = the memory limit of its container, or else the machine's memory. Keys may use half of it. Beyond that, the server accepts only writes that free memory, and the others stay pending on the router. For the data limit of the whole store, see the router's --maxmemory. Aliases: --max-memory, DS_MAX_MEMORY."},
 	}, s.Logging.rows()...)

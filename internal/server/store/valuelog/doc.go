@@ -48,9 +48,18 @@
 // After a power loss, any part of the unsynced data may be missing. If a frame is invalid and no later
 // frame records that its position was synced, it is a torn write: the log ends there, and continues in a
 // new segment. Otherwise the disk has corrupted it. A bad value is then reported as corrupt until it is
-// rewritten. A bad entry or checkpoint makes the volume unusable, because its contents are unknown. Stale
+// rewritten. A bad entry or checkpoint makes Open fail, because its contents are unknown. Stale
 // frames in a recycled segment are recognized by their different magic number.
 //
 // Rejected: truncating the log at the first invalid frame, which would lose acknowledged writes to one bad
 // sector.
+//
+// # Salvage
+//
+// Salvage (salvage.go) copies what is readable to new files. It corrects single flipped bits, replaces lost
+// checkpoint chunks with the entries of all segments, and skips gaps in the log. A record whose newest value
+// is lost is dropped, and never replaced by an older one.
+//
+// The keys that were written in a gap are unknown, so they keep their earlier state, and the loss is
+// reported. Rejected: dropping all records from before the gap, which costs most keys for one bad sector.
 package valuelog

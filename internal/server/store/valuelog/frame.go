@@ -1,6 +1,7 @@
 package valuelog
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -97,6 +98,13 @@ const windowSize = 1 << 20
 // errNoFrame means that there is no complete, valid frame at an offset.
 var errNoFrame = errors.New("no frame")
 
+func ignoreNoFrame(err error) error {
+	if err == errNoFrame {
+		return nil
+	}
+	return err
+}
+
 // bytes returns a range of the file, valid until the next call.
 func (r *frameReader) bytes(from, length int64) ([]byte, error) {
 	if from < 0 || length < 0 || from+length > r.size {
@@ -158,4 +166,27 @@ func (r *frameReader) next(f *frame) error {
 	}
 	r.at += headerSize + length
 	return nil
+}
+
+// findNext is like next, but skips any bytes before the next valid frame.
+func (r *frameReader) findNext(f *frame) error {
+	const magicOffset, searchBytes = 8, 32 << 10
+	magic := binary.LittleEndian.AppendUint32(nil, frameMagic(r.generation))
+	for r.at+headerSize <= r.size {
+		b, err := r.bytes(r.at, min(searchBytes, r.size-r.at))
+		if err != nil {
+			return err
+		}
+		i := bytes.Index(b[magicOffset:], magic)
+		if i < 0 {
+			r.at += int64(len(b) - magicOffset - len(magic) + 1)
+			continue
+		}
+		r.at += int64(i)
+		if err := r.next(f); err != errNoFrame {
+			return err
+		}
+		r.at++
+	}
+	return errNoFrame
 }

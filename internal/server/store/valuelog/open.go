@@ -26,6 +26,24 @@ import (
 // in use yields store.ErrLocked, and a corrupt one store.ErrDamaged.
 func Open(dir string, o Options) (*Store, error) {
 	o = o.withDefaults()
+	r, err := newRecovery(dir, o)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.load(o.Random); err != nil {
+		r.abandon()
+		return nil, wrapOpenError(dir, err)
+	}
+	s := r.Store
+	s.warmup.before = s.log.active.generation
+	if !o.Synchronous {
+		s.warmup.preloadImages()
+	}
+	return s, nil
+}
+
+// newRecovery locks the volume, and returns the recovery of a store that is still empty.
+func newRecovery(dir string, o Options) (*recovery, error) {
 	lock, err := lockVolume(dir, o.FS)
 	if err != nil {
 		return nil, err
@@ -42,17 +60,13 @@ func Open(dir string, o Options) (*Store, error) {
 	s.log.pool.deletion = newBackgroundTask(o.Synchronous)
 	s.log.pool.minSize, s.log.pool.slack = segmentLimits(dir, &o)
 	s.log.segments = make([]*segment, 1)
-	r := recovery{Store: s, checkpointer: &s.maintenance.checkpointer, onProgress: o.OnProgress, byGeneration: map[uint32]*segment{}}
-	if err := r.load(o.Random); err != nil {
-		s.failed.Store(&err) // so that Close writes nothing
-		_ = s.Close()        // report only the first error
-		return nil, wrapOpenError(dir, err)
-	}
-	s.warmup.before = s.log.active.generation
-	if !o.Synchronous {
-		s.warmup.preloadImages()
-	}
-	return s, nil
+	return &recovery{Store: s, checkpointer: &s.maintenance.checkpointer, onProgress: o.OnProgress, byGeneration: map[uint32]*segment{}}, nil
+}
+
+// abandon closes the store without writing to its files.
+func (l *recovery) abandon() {
+	l.failed.Store(new(errors.New("the recovery was abandoned")))
+	_ = l.Close() // nothing depends on its success
 }
 
 // segmentLimits returns the minimum segment size and the garbage that is always tolerated, in bytes. Less
@@ -116,7 +130,8 @@ const wipeAdvice = "if all other servers are in sync (DS SERVERS), empty it and 
 // wrapOpenError adds the directory to err, and the remedy if the volume is corrupt.
 func wrapOpenError(dir string, err error) error {
 	if errors.Is(err, errCorrupt) || errors.Is(err, diskformat.ErrDamaged) {
-		return fmt.Errorf("volume %s: %w (%w); %s", dir, store.ErrDamaged, err, wipeAdvice)
+		return fmt.Errorf("volume %s: %w (%w); %s, or start with --salvage to recover what is readable",
+			dir, store.ErrDamaged, err, wipeAdvice)
 	}
 	return fmt.Errorf("volume %s: %w", dir, err)
 }
@@ -141,6 +156,9 @@ func classifyReadError(name string, err error) error {
 
 // load initializes a new volume or opens an existing one, and then runs recovery.
 func (l *recovery) load(random io.Reader) error {
+	if err := l.installSalvaged(); err != nil {
+		return err
+	}
 	if err := diskformat.Server.Check(l.fs, l.dir); err != nil {
 		return err
 	}
@@ -208,23 +226,35 @@ func generationOf(name string) (uint32, bool) {
 
 // initialize creates a new volume by writing an empty checkpoint.
 func (l *recovery) initialize(random io.Reader) error {
-	if _, err := io.ReadFull(random, l.meta.identity.Store[:]); err != nil {
-		return fmt.Errorf("generating the store ID: %w", err)
+	if err := l.generateStoreID(random); err != nil {
+		return err
 	}
-	l.meta.setIdentity(l.meta.identity)
 	file, err := l.fs.Create(l.path(checkpointName+newSuffix), vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
-	meta := l.meta.encode()
-	meta.add(&entry{op: opNext, next: firstGeneration})
-	h, b := header{state: l.stateSum()}, make([]byte, headerSize)
-	h.seal(b, meta.buf, makePosition(0, 0))
-	if _, err = file.Write(append(b, meta.buf...)); err != nil {
+	if _, err = file.Write(l.encodeFirstCheckpoint()); err != nil {
 		_ = file.Close()
 		return err
 	}
 	return l.checkpointer.install(&checkpoint{file: file})
+}
+
+func (l *recovery) generateStoreID(random io.Reader) error {
+	if _, err := io.ReadFull(random, l.meta.identity.Store[:]); err != nil {
+		return fmt.Errorf("generating the store ID: %w", err)
+	}
+	l.meta.setIdentity(l.meta.identity)
+	return nil
+}
+
+// encodeFirstCheckpoint returns a checkpoint without records, after which the whole log is replayed.
+func (l *recovery) encodeFirstCheckpoint() []byte {
+	meta := l.meta.encode()
+	meta.add(&entry{op: opNext, next: firstGeneration})
+	h, b := header{state: l.stateSum()}, make([]byte, headerSize)
+	h.seal(b, meta.buf, makePosition(0, 0))
+	return append(b, meta.buf...)
 }
 
 // firstGeneration is the generation of the first segment, which is created after the first checkpoint.

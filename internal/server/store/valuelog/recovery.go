@@ -182,9 +182,7 @@ func (l *recovery) replayLog() error {
 	l.lsn.Store(max(ended, checkpointLSN))
 	switch {
 	case l.missing > 0:
-		size := l.keydir.Size() + l.missing
-		return fmt.Errorf("%w: its keys need %d MiB, but the limit is %d MiB; raise --memory-limit, or the container's limit, to %d MiB",
-			store.ErrMemory, size>>20, l.quota.OpenLimit()>>20, 2*size>>20+1)
+		return l.memoryError()
 	case 0 < ended && ended < checkpointLSN:
 		return corruptf("the log ends at apply sequence %d, before the checkpoint at %d", ended, checkpointLSN)
 	case l.state != l.stateSum():
@@ -195,6 +193,13 @@ func (l *recovery) replayLog() error {
 		return err
 	}
 	return l.resumeLog(chain)
+}
+
+// memoryError reports that the keys exceed the memory limit.
+func (l *recovery) memoryError() error {
+	size := l.keydir.Size() + l.missing
+	return fmt.Errorf("%w: its keys need %d MiB, but the limit is %d MiB; raise --memory-limit, or the container's limit, to %d MiB",
+		store.ErrMemory, size>>20, l.quota.OpenLimit()>>20, 2*size>>20+1)
 }
 
 // replaySegment replays a segment. It returns the next generation, or 0 if the log ends in this segment.

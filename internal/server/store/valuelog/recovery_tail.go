@@ -1,11 +1,5 @@
 package valuelog
 
-import (
-	"bytes"
-	"encoding/binary"
-	"errors"
-)
-
 // This file holds the parts of recovery that deal with the log's unsynced tail.
 // wasSynced reports whether a later frame records that the position lost was synced. If so, the invalid
 // frame there is corruption. If not, it is a torn write, since a power loss can drop any part of the
@@ -29,34 +23,16 @@ func (l *recovery) wasSynced(lost position) (bool, error) {
 // findSyncEvidence searches a segment, at every byte offset starting at from, for a frame that records lost
 // as synced.
 func findSyncEvidence(g *segment, from int64, lost position) (bool, error) {
-	const magicOffset = 8
-	magic := binary.LittleEndian.AppendUint32(nil, frameMagic(g.generation))
-	r := frameReader{file: g.file, generation: g.generation, size: g.size}
-	frames := r // a second reader with its own buffer
-	for from+headerSize <= g.size {
-		b, err := r.bytes(from, min(windowSize, g.size-from))
-		if err == errNoFrame { // the file has shrunk
-			return false, nil
-		} else if err != nil {
-			return false, err
-		}
-		i := bytes.Index(b, magic)
-		if i < 0 {
-			from += int64(len(b)) - int64(len(magic)) + 1
-			continue
-		}
+	r := frameReader{file: g.file, generation: g.generation, size: g.size, at: from}
+	for {
 		var f frame
-		frames.at = from + int64(i) - magicOffset
-		err = frames.next(&f)
-		if err == nil && f.synced > lost {
+		if err := r.findNext(&f); err != nil {
+			return false, ignoreNoFrame(err)
+		}
+		if f.synced > lost {
 			return true, nil
 		}
-		if err != nil && !errors.Is(err, errNoFrame) {
-			return false, err
-		}
-		from += int64(i) + 1
 	}
-	return false, nil
 }
 
 // rewriteUnsynced rewrites and syncs the replayed data that no frame records as synced. After a failed

@@ -60,10 +60,7 @@ func runRedisCLI(args []string) error {
 		fmt.Println("redis-cli (DistributedStorage)", build.Version())
 		return nil
 	}
-	password := cmp.Or(os.Getenv("DS_REQUIREPASS"), imageVariable("PASSWORD"))
-	if file := cmp.Or(os.Getenv("DS_REQUIREPASS_FILE"), imageVariable("PASSWORD_FILE")); file != "" {
-		password, _ = secret.Read(file)
-	}
+	password := findLocalPassword()
 	return rediscli.Run(secret.Hide(args, "-a", "--pass", "-u"), rediscli.Environment{
 		In: os.Stdin, Out: os.Stdout, Terminal: isTerminal(os.Stdout), LocalPassword: password,
 	})
@@ -113,7 +110,7 @@ func runRedisServer(args []string) (err error) {
 // findVolume returns the default data directory. Bitnami's images have theirs elsewhere, and a volume that is
 // mounted there must not stay unused.
 func findVolume() string {
-	for _, dir := range []string{"/bitnami/valkey", "/bitnami/redis", "/bitnami"} {
+	for _, dir := range []string{"/bitnami/valkey", "/bitnami/redis", "/bitnami/keydb", "/bitnami"} {
 		if _, err := os.Stat(dir); err == nil {
 			return cmp.Or(map[string]string{"/bitnami": "/bitnami/redis"}[dir], dir) + "/data"
 		}
@@ -121,12 +118,10 @@ func findVolume() string {
 	return "/data"
 }
 
-func imageVariable(name string) string {
-	return cmp.Or(os.Getenv("REDIS_"+name), os.Getenv("VALKEY_"+name))
-}
-
 // implicitFiles are those that other images read without an argument. They may have the password.
 var implicitFiles = []string{
+	"/etc/keydb/keydb.conf", "/etc/keydb/redis.conf",
+	"/opt/bitnami/keydb/etc/keydb.conf", "/opt/bitnami/keydb/mounted-etc/keydb.conf", "/opt/bitnami/keydb/mounted-etc/overrides.conf",
 	"/opt/bitnami/redis/etc/redis.conf", "/opt/bitnami/redis/mounted-etc/redis.conf", "/opt/bitnami/redis/mounted-etc/overrides.conf",
 	"/opt/bitnami/valkey/etc/valkey.conf", "/opt/bitnami/valkey/mounted-etc/valkey.conf", "/opt/bitnami/valkey/mounted-etc/overrides.conf",
 	"/redis-stack.conf",
@@ -134,16 +129,12 @@ var implicitFiles = []string{
 
 // readDirectives returns the directives from the files and variables of popular Redis images, and then those
 // of args.
-func readDirectives(args []string) (_ []redisconf.Directive, err error) {
+func readDirectives(args []string) ([]redisconf.Directive, error) {
 	var in redisconf.Reader
-	password := imageVariable("PASSWORD")
-	if file := imageVariable("PASSWORD_FILE"); file != "" {
-		password, err = secret.Read(file)
-	}
-	errs := []error{err}
+	var errs []error
 	add := func(variable string, words ...string) {
 		if words[1] != "" {
-			errs = append(errs, in.Add("REDIS_"+variable, words...))
+			errs = append(errs, in.Add(nameImageVariable(variable), words...))
 		}
 	}
 	if strings.HasPrefix(findVolume(), "/bitnami") {
@@ -158,7 +149,9 @@ func readDirectives(args []string) (_ []redisconf.Directive, err error) {
 	if slices.Contains([]string{"no", "false", "0"}, strings.ToLower(imageVariable("ALLOW_REMOTE_CONNECTIONS"))) {
 		add("ALLOW_REMOTE_CONNECTIONS", "bind", "127.0.0.1")
 	}
-	add("PASSWORD", "requirepass", password)
+	errs = append(errs, addDragonflyAccess(&in))
+	errs = append(errs, addImagePasswords(&in))
+	add("ACL_FILE", "aclfile", os.Getenv("KEYDB_ACL_FILE"))
 	add("ACLFILE", "aclfile", imageVariable("ACLFILE"))
 	add("PORT_NUMBER", "port", imageVariable("PORT_NUMBER"))
 	for name := range strings.SplitSeq(imageVariable("DISABLE_COMMANDS"), ",") {
@@ -168,12 +161,12 @@ func readDirectives(args []string) (_ []redisconf.Directive, err error) {
 		add("REPLICATION_MODE", "replicaof", mode)
 	}
 	if slices.Contains([]string{"yes", "true", "1"}, strings.ToLower(imageVariable("TLS_ENABLED"))) {
-		errs = append(errs, errors.New("REDIS_TLS_ENABLED: remove it, and configure TLS with --tls-port and its files"))
+		errs = append(errs, errors.New(nameImageVariable("TLS_ENABLED")+": remove it, and configure TLS with --tls-port and its files"))
 	}
 	for _, variable := range []string{"ARGS", "EXTRA_FLAGS"} {
 		words, ok := quoting.SplitString(imageVariable(variable))
-		if errs = append(errs, in.ReadArgs("REDIS_"+variable, words)); !ok {
-			errs = append(errs, errors.New("REDIS_"+variable+": unbalanced quotes"))
+		if errs = append(errs, in.ReadArgs(nameImageVariable(variable), words)); !ok {
+			errs = append(errs, errors.New(nameImageVariable(variable)+": unbalanced quotes"))
 		}
 	}
 	errs = append(errs, in.ReadArgs("command line", args))

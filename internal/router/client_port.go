@@ -20,6 +20,8 @@ type frontend struct {
 	*base
 	engine  respserver.Engine
 	reports infoReports
+	// databases is the number of databases. It exceeds the setting if another leader has raised it.
+	databases atomic.Uint32
 	// port is set once it listens. Metrics may read it at any time.
 	port     atomic.Pointer[respserver.Server]
 	certs    *certs.Reloader                 // for the TLS port; nil if there is none
@@ -84,12 +86,15 @@ func (p *frontend) newClientPort(j *journal.Journal, changes []respserver.Change
 		cfg.Routers, cfg.TransferLeadership = p.cfg.Leadership.Routers, p.cfg.Leadership.TransferLeadership
 	}
 	cfg.Cluster = p.clusterConfig()
+	cfg.Sync = newDumpSender(p.base).sendDump
+	cfg.Shutdown = p.cfg.Shutdown
+	cfg.Settings.Core.Geometry.Databases = uint16(p.databases.Load())
 	if p.cfg.BackupDir != "" {
 		cfg.Save = p.saveDump
 	}
 	cfg.Settings.Logging.Level, cfg.LogScript = p.cfg.Log.Level(), p.logScript // package embed brings its own logger
 	l := &cfg.Limits
-	l.Databases = int(p.cfg.Core.Geometry.Databases)
+	l.Databases = int(cfg.Settings.Core.Geometry.Databases)
 	l.MaxKey, l.MaxValue = p.cfg.MaxKey, int(p.cfg.Core.MaxValue)
 	l.Script = p.cfg.Script
 	l.MaxReply = max(l.MaxReply, l.MaxValue+1<<20)

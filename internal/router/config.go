@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 
+	"github.com/distributedstorage/ds/internal/frontend/resp"
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/sys/certs"
 )
@@ -20,6 +21,8 @@ type Config struct {
 	Certificates *certs.Reloader
 
 	OneDisk bool // the servers share the router's process and volume
+	// Shutdown stops that process: see respserver.Config.
+	Shutdown func(options resp.Shutdown, from string)
 
 	Wall       func() time.Time // wall clock; nil = time.Now
 	Leadership *Leadership      // nil for a single router

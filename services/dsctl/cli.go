@@ -61,6 +61,7 @@ type cli struct {
 	Export    exportCmd    `cmd:"" help:"Convert a backup or an archive to JSON Lines, Redis commands or a Redis dump."`
 
 	Kubernetes kubernetesCmd `cmd:"" help:"Run a step of the Helm chart, in one of its pods."`
+	SyncReply  syncReplyCmd  `cmd:"" hidden:"" help:"Write the router's reply to SYNC."`
 	Interrupt  interruptCmd  `cmd:"" hidden:"" help:"Stop the command that deploy/dsctl has started with this DS_RUN_ID."`
 }
 

@@ -35,7 +35,7 @@ const (
 	Sorts        // has the options of SORT, whose patterns name further keys
 	NoData       // neither reads nor changes any state
 	OwnRequest   // cannot be part of an atomic step, so scripts cannot call it, although Redis' can
-	ReadsAllKeys // returns the values of any keys, without naming them
+	ReadsAllKeys // needs permission to read all keys, because it affects keys that it does not name
 	Polling      // is sent continuously by an archiver, and stores no value
 )
 

@@ -14,7 +14,7 @@ type MissingGroup struct {
 // Missing lists the commands of Redis 7.4 and Valkey 8 that the store lacks. Those of modules and of later
 // versions are unknown commands, as they are there, because clients detect features by that error.
 var Missing = []MissingGroup{
-	{strings.Fields("failover psync replconf sync"), "the store has its own replication; dsctl backup exports its data"},
+	{strings.Fields("failover psync"), "the store has its own replication; dsctl backup exports its data"},
 	{strings.Fields("module|load module|loadex module|unload"), "the store can't load modules"},
 	{strings.Fields("debug pfdebug pfselftest"), "the store does not have the internals of Redis"},
 	{strings.Fields("script|debug"), "the store has no Lua debugger"},

@@ -90,7 +90,7 @@ func (c *Fencing) checkSettings(ses *wire.Session) (wire.Refusal, string) {
 		return wire.WrongNumber, "number out of range: give the server a different --number; an added server must run the router's release"
 	case ses.NegotiateProtocol() < wire.PlacesProtocol && !c.Places.WithinInitial(c.Config.Geometry, ses.Number):
 		return wire.WrongProtocol, "this server's release does not support its rebalanced partitions: upgrade it to the router's release"
-	case ses.Geometry != (placement.Geometry{}) && ses.Geometry != c.Config.Geometry:
+	case ses.Geometry != (placement.Geometry{}) && !ses.Geometry.CanGrowTo(c.Config.Geometry):
 		return wire.WrongGeometry, fmt.Sprintf("the volume belongs to a store that was created with --number-of-servers %d --duplication %d --databases %d: "+
 			"mount the right volume, or start a router with these values and --adopt on an empty volume",
 			ses.Geometry.Servers, ses.Geometry.Duplication, ses.Geometry.Databases)

@@ -71,6 +71,9 @@ func (d *dispatcher) resolve(c *call) bool {
 		return false
 	}
 	if c.cmd == nil {
+		if command.EqualFold(c.argv[0], "psync") {
+			d.handlers.sync.isReplica = true
+		}
 		tx.reject(c, unknownCommandText(c.argv))
 		return false
 	}

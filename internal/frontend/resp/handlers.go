@@ -25,6 +25,7 @@ type handlers struct {
 	scripts     scriptHandler
 	server      serverHandler
 	slowLog     slowLogHandler
+	sync        syncHandler
 	tracking    trackingHandler
 	transaction transactionHandler
 }
@@ -54,6 +55,7 @@ func (h *handlers) init(host Host, c *call, messages *messageWriter, checks chec
 	h.scripts = scriptHandler{host: host, handlers: h, client: client, stats: c.stats, auth: &h.auth, monitor: &h.monitor, tracking: &h.tracking}
 	h.server = serverHandler{host: host, client: client, cluster: &h.cluster}
 	h.slowLog = slowLogHandler{host: host}
+	h.sync = syncHandler{host: host}
 	h.tracking = trackingHandler{host: host, client: client, tx: tx}
 	h.transaction = transactionHandler{handlers: h, stats: c.stats, auth: &h.auth, keys: &h.keys, scripts: &h.scripts, runner: runner}
 }
@@ -98,6 +100,7 @@ var (
 	scriptFamily      = family[scriptHandler](func(h *handlers) *scriptHandler { return &h.scripts })
 	serverFamily      = family[serverHandler](func(h *handlers) *serverHandler { return &h.server })
 	slowLogFamily     = family[slowLogHandler](func(h *handlers) *slowLogHandler { return &h.slowLog })
+	syncFamily        = family[syncHandler](func(h *handlers) *syncHandler { return &h.sync })
 	trackingFamily    = family[trackingHandler](func(h *handlers) *trackingHandler { return &h.tracking })
 	transactionFamily = family[transactionHandler](func(h *handlers) *transactionHandler { return &h.transaction })
 )

@@ -26,8 +26,10 @@ type Host interface {
 	RouterHost
 	SaveHost
 	ScriptHost
+	ShutdownHost
 	SlowLogHost
 	StatsHost
+	SyncHost
 	TargetHost
 	UserHost
 }

@@ -102,6 +102,10 @@ func (h *testHost) ReportFlush(_ step.ConnID, user, command string) {
 
 func (*testHost) StartSave(SaveRequest) SaveStart { return SaveDisabled }
 
+func (*testHost) StartSync(SyncRequest) bool { return false }
+
+func (*testHost) StartShutdown(step.ConnID, Shutdown) bool { return false }
+
 func (*testHost) SaveStatus() SaveStatus { return SaveStatus{} }
 
 func (h *testHost) WithArchive(use func(*health.ArchiveWatch, int64)) { use(&h.archive, h.now) }

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
@@ -19,6 +18,7 @@ type serverHandler struct {
 		Clock
 		ConfigHost
 		SaveHost
+		ShutdownHost
 	}
 	client  *clientState
 	cluster *clusterHandler
@@ -53,35 +53,6 @@ func replicaOf(c *call) {
 		c.ok()
 	default:
 		c.fail("ERR " + strings.ToUpper(c.cmd.name) + " is not supported: the store has its own replication; dsctl copy imports the data of a Redis")
-	}
-}
-
-func (h *serverHandler) shutdown(c *call) {
-	abort, saves := false, ""
-	for _, a := range c.argv[1:] {
-		word := strings.ToLower(string(spec.CString(a)))
-		switch word {
-		case "now", "force":
-		case "save", "nosave":
-			if saves != "" && saves != word {
-				c.fail(command.ErrSyntax)
-				return
-			}
-			saves = word
-		case "abort":
-			abort = true
-		default:
-			c.fail(command.ErrSyntax)
-			return
-		}
-	}
-	switch {
-	case abort && len(c.argv) > 2:
-		c.fail(command.ErrSyntax)
-	case abort:
-		c.fail("ERR No shutdown in progress.")
-	default:
-		c.fail("ERR SHUTDOWN is not supported: stop the router and server processes instead")
 	}
 }
 

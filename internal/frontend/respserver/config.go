@@ -3,6 +3,7 @@ package respserver
 import (
 	"context"
 	"crypto/tls"
+	"io"
 	"net"
 	"time"
 
@@ -57,6 +58,10 @@ type Config struct {
 	// Save writes a dump for BGSAVE and SAVE, and must return soon after ctx ends. It reads the store through
 	// the connections that it passes to serve, which have all permissions. nil = there are no dumps.
 	Save func(ctx context.Context, serve func(net.Conn)) error
+	// Sync writes the whole reply to SYNC: see resp.SyncRequest. It reads the store as Save does.
+	Sync func(ctx context.Context, serve func(net.Conn), to io.Writer, endMark bool) error
+	// Shutdown starts to stop the store for the client at an address. It must not block. nil = SHUTDOWN fails.
+	Shutdown func(options resp.Shutdown, from string)
 	// Observe receives connection events. It must not block.
 	Observe func(Event)
 	// LogScript, if not nil, receives the lines of redis.log. It must not block.

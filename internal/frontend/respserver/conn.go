@@ -29,16 +29,17 @@ type Conn struct {
 	slice       bool // loop only: request the next slice of a long reply instead of reading
 	streaming   bool // loop only: a long reply waits for the client to read
 
-	waiting   atomic.Bool  // wake the loop when a reply arrives or is written
-	aborted   atomic.Bool  // closed by the server; nothing more is executed
-	throttled atomic.Bool  // not read, because the request budget is exhausted
-	resumed   atomic.Int64 // when throttling last ended, in milliseconds since monoOrigin
-	active    atomic.Int64 // Unix seconds of the last read
-	received  atomic.Int64 // bytes
-	reason    atomic.Pointer[string]
-	round     atomic.Uint64                 // ReadIndex round that the latest command needs
-	target    atomic.Pointer[migrateTarget] // of its latest MIGRATE
-	gatedUpTo link.Watermark                // last position passed to the ReadIndex gate; guarded by its lock
+	waiting    atomic.Bool  // wake the loop when a reply arrives or is written
+	aborted    atomic.Bool  // closed by the server; nothing more is executed
+	throttled  atomic.Bool  // not read, because the request budget is exhausted
+	awaitsStop atomic.Bool  // has sent SHUTDOWN
+	resumed    atomic.Int64 // when throttling last ended, in milliseconds since monoOrigin
+	active     atomic.Int64 // Unix seconds of the last read
+	received   atomic.Int64 // bytes
+	reason     atomic.Pointer[string]
+	round      atomic.Uint64                 // ReadIndex round that the latest command needs
+	target     atomic.Pointer[migrateTarget] // of its latest MIGRATE
+	gatedUpTo  link.Watermark                // last position passed to the ReadIndex gate; guarded by its lock
 
 	mu struct {
 		sync.Mutex

@@ -7,7 +7,7 @@ import (
 )
 
 // Geometry holds the settings that all volumes of a cluster must agree on. Every volume stores them,
-// including the router's. A process configured with different settings refuses to start.
+// including the router's. Only Databases can change: see CanGrowTo.
 type Geometry struct {
 	Servers     uint16 // number of servers
 	Duplication uint8  // replication factor minus one
@@ -96,3 +96,10 @@ func (g Geometry) Copy(p kv.Partition, s Server) int {
 
 // HasDB reports whether db is a database of the store's clients, or a hidden one.
 func (g Geometry) HasDB(db kv.DB) bool { return uint16(db) < g.Databases || db.Hidden() }
+
+// CanGrowTo reports whether a volume with this geometry can serve a store with another: only the number of
+// databases may differ, and it may not fall.
+func (g Geometry) CanGrowTo(next Geometry) bool {
+	g.Databases = max(g.Databases, next.Databases)
+	return g == next
+}

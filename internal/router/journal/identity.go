@@ -96,10 +96,6 @@ func loadIdentity(db *pebble.DB, dir string, geometry placement.Geometry) (Ident
 	if err != nil {
 		return Identity{}, fmt.Errorf("journal %s: %w", dir, err)
 	}
-	if id.Geometry.Databases != geometry.Databases {
-		return Identity{}, fmt.Errorf("journal %s belongs to a store with %d databases, and the settings say %d; "+
-			"start with the stored number of databases, or give the router an empty --data for a new store", dir, id.Geometry.Databases, geometry.Databases)
-	}
 	return id, nil
 }
 

@@ -211,8 +211,8 @@ func TestOperatorErrorsSayWhatToDo(t *testing.T) {
 	require.ErrorContains(t, err, "can't be locked", "stop that one")
 	closeNow(t, held)
 
-	_, err = Open("j", Options{Geometry: placement.New(3, 1, 17), FS: fs})
-	require.ErrorContains(t, err, "16 databases", "say 17", "start with the stored number of databases")
+	_, err = Open("j", Options{Geometry: placement.New(3, 1, 15), FS: fs})
+	require.ErrorContains(t, err, "16 databases", "say 15", "start with the stored number of databases")
 
 	j := openMem(t, fs) // the failed opens left it unlocked
 	defer closeNow(t, j)

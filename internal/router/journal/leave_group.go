@@ -62,7 +62,10 @@ func (j *Journal) leaveGroup(o *Options) error {
 				return err
 			}
 		}
-		id := j.identity
+		id, err := loadIdentity(j.db, j.dir, j.geometry) // a step may have raised the databases
+		if err != nil {
+			return err
+		}
 		id.Format, id.Epoch = singleFormat, max(id.Epoch, term) // raft terms are epochs
 		batch := j.db.NewBatch()
 		defer batch.Close()

@@ -55,7 +55,10 @@ func Open(dir string, o Options) (*Journal, error) {
 	if err != nil {
 		return nil, errors.Join(err, v.lock.Close())
 	}
-	if j.identity.Format == groupFormat && !o.Group {
+	if !o.Group {
+		err = j.checkDatabases()
+	}
+	if err == nil && j.identity.Format == groupFormat && !o.Group {
 		err = j.leaveGroup(&o)
 	}
 	if err == nil && !o.Group {

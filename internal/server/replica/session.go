@@ -159,7 +159,7 @@ func (r *Replica) checkRouter(w *wire.Session) error {
 		if id.Cluster != w.Cluster {
 			return refuse(wire.WrongCluster, "the router belongs to cluster %v, but this volume belongs to %v", w.Cluster, id.Cluster)
 		}
-		if id.Geometry != w.Geometry {
+		if !id.Geometry.CanGrowTo(w.Geometry) {
 			return refuse(wire.WrongGeometry, "the router has %v; this volume was written with %v", w.Geometry, id.Geometry)
 		}
 		if w.Epoch < id.Epoch {

@@ -68,7 +68,7 @@ func TestRefusals(t *testing.T) {
 		"durability": {func(w *wire.Session) { w.Durability = 9 }, wire.WrongProtocol, "durability 9"},
 		"cluster":    {func(w *wire.Session) { w.Cluster[0] = 9 }, wire.WrongCluster, "this volume's own router"},
 		"servers":    {func(w *wire.Session) { w.Geometry.Servers = 5 }, wire.WrongGeometry, "5 servers"},
-		"databases":  {func(w *wire.Session) { w.Geometry.Databases = 17 }, wire.WrongGeometry, "17 databases"},
+		"databases":  {func(w *wire.Session) { w.Geometry.Databases = 15 }, wire.WrongGeometry, "15 databases"},
 		"partitions": {func(w *wire.Session) { w.Geometry.Partitions = 99 }, wire.WrongGeometry, "99 partitions"},
 		"invalid":    {func(w *wire.Session) { w.Geometry.Duplication = 3 }, wire.WrongGeometry, "duplication"},
 		"epoch":      {func(w *wire.Session) { w.Epoch = 3 }, wire.StaleEpoch, "taken over"},

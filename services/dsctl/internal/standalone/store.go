@@ -47,7 +47,9 @@ type Store struct {
 func Run(ctx context.Context, settings config.Standalone, log *zap.Logger, started func(context.Context, *Store) error) error {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	s := newStore(settings, router.Config{Log: log, Metrics: registry})
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	s := newStore(settings, router.Config{Log: log, Metrics: registry, Shutdown: newShutdownHandler(log, stop)})
 	if address := chooseOpsAddr(&settings); address != "" { // first, so that it reports the start
 		port := ops.New(address, s, registry)
 		if err := port.Start(); err != nil {

@@ -1,0 +1,61 @@
+package transfer
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+
+	"github.com/distributedstorage/ds/internal/datatools/scratch"
+)
+
+// endMarkBytes is the length of the random mark of Redis' diskless replication.
+const endMarkBytes = 40
+
+// WriteSyncReply writes a backup in the form of Redis' reply to SYNC: between two marks, or after its length.
+// Its temporary files are in dir, or else in the temporary directory. It writes nothing if a key is damaged,
+// because the client could not tell that the dump is incomplete.
+func WriteSyncReply(ctx context.Context, a Address, dir string, w io.Writer, endMark bool, o Options) error {
+	_, err := backup(ctx, a, dir, o, func(s contents, res *Result) error {
+		switch {
+		case len(res.Damaged) > 0:
+			return fmt.Errorf("the store has damaged keys, such as %q: dsctl backup saves all others", res.Damaged[0].Name())
+		case endMark:
+			return writeMarkedDump(s, w)
+		}
+		return writeSizedDump(s, dir, w)
+	})
+	return err
+}
+
+func writeMarkedDump(s contents, w io.Writer) error {
+	mark := (rand.Text() + rand.Text())[:endMarkBytes]
+	if _, err := fmt.Fprintf(w, "$EOF:%s\r\n", mark); err != nil {
+		return err
+	}
+	if _, err := writeDump(s, ".rdb", w); err != nil {
+		return err
+	}
+	_, err := io.WriteString(w, mark)
+	return err
+}
+
+func writeSizedDump(s contents, dir string, w io.Writer) error {
+	f, err := scratch.New(dir)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if _, err := writeDump(s, ".rdb", f); err != nil {
+		return err
+	}
+	size, err := f.Seek(0, io.SeekCurrent)
+	if err != nil {
+		return err
+	}
+	if _, err := fmt.Fprintf(w, "$%d\r\n", size); err != nil {
+		return err
+	}
+	_, err = io.Copy(w, io.NewSectionReader(f, 0, size))
+	return err
+}

@@ -1,0 +1,23 @@
+package respserver
+
+import (
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/frontend/resp"
+)
+
+// StartShutdown implements resp.Host. The connection stays open until the port stops, because scripts copy
+// the last dump as soon as redis-cli has returned.
+func (h *host) StartShutdown(id step.ConnID, options resp.Shutdown) bool {
+	s := h.server()
+	c := s.findConn(id)
+	if s.cfg.Shutdown == nil || c == nil {
+		return false
+	}
+	c.awaitsStop.Store(true)
+	s.cfg.Shutdown(options, c.addr)
+	go func() {
+		<-s.done
+		c.close(reasonStopped)
+	}()
+	return true
+}

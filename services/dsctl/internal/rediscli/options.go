@@ -22,6 +22,10 @@ type options struct {
 	raw, strict, local bool
 	scan, pipe         bool
 	pattern, count     string // of --scan
+	eval, rdb          string // files
+	lastFromInput      bool
+	repeat             int     // negative for no end
+	interval           float64 // seconds
 	command            []string
 }
 
@@ -39,8 +43,13 @@ func parseOptions(args []string, terminal bool) (o options, err error) {
 	f.StringVar(&o.pattern, "pattern", "*", "the keys that --scan lists")
 	f.StringVar(&o.count, "count", "1000", "keys in each call of --scan")
 	f.BoolVar(&o.pipe, "pipe", false, "send the commands of standard input without waiting for their replies")
-	for name, other := range map[string]string{"bigkeys": "top", "memkeys": "top", "hotkeys": "top", "rdb": "backup"} {
-		f.BoolFunc(name, "use dsctl "+other, func(string) error { return errors.New("use dsctl " + other) })
+	f.BoolVar(&o.lastFromInput, "x", false, "read the last argument from standard input")
+	f.IntVar(&o.repeat, "r", 1, "send the command this many times; -1 for no end")
+	f.Float64Var(&o.interval, "i", 0, "seconds between the commands of -r")
+	f.StringVar(&o.eval, "eval", "", "run the Lua script in this file, with the arguments KEY... , ARG...")
+	f.StringVar(&o.rdb, "rdb", "", "download a dump to this file; - for standard output")
+	for _, name := range []string{"bigkeys", "memkeys", "hotkeys"} {
+		f.BoolFunc(name, "use dsctl top", func(string) error { return errors.New("use dsctl top") })
 	}
 	formatted := f.Bool("no-raw", false, "the opposite of --raw")
 	f.Bool("no-auth-warning", false, "has no effect")
@@ -49,6 +58,15 @@ func parseOptions(args []string, terminal bool) (o options, err error) {
 	ca, cert, key := f.String("cacert", "", "CA file"), f.String("cert", "", "client certificate"), f.String("key", "", "its key")
 	name := f.String("sni", "", "server name for TLS")
 	if err := f.Parse(args); err != nil {
+		return o, err
+	}
+	f.Visit(func(given *flag.Flag) {
+		needsFile := given.Name == "rdb" || given.Name == "eval"
+		if needsFile && given.Value.String() == "" { // such as an unset variable in a backup job
+			err = errors.New("--" + given.Name + " needs a file name")
+		}
+	})
+	if err != nil {
 		return o, err
 	}
 	if *uri != "" {

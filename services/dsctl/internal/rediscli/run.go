@@ -1,7 +1,6 @@
 package rediscli
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -55,8 +54,10 @@ func Run(args []string, env Environment) (err error) {
 		return s.runScan()
 	case s.pipe:
 		return s.runPipe()
-	case len(s.command) > 0:
-		return s.runCommand(s.command)
+	case s.rdb != "":
+		return s.runRDB()
+	case len(s.command) > 0 || s.eval != "":
+		return s.runArguments()
 	}
 	return s.runInput()
 }
@@ -91,6 +92,9 @@ var errFailed = errors.New("redis-cli: a command has failed")
 func (s *session) runCommand(words []string) error {
 	name := strings.ToLower(words[0])
 	reply, err := s.call(words...)
+	if name == "shutdown" && errors.Is(err, io.EOF) { // only a failure has a reply
+		return nil
+	}
 	for ; err == nil; reply, err = s.replies.ReadReply() {
 		fmt.Fprintln(s.Out, formatReply(reply, s.raw || name == "info", ""))
 		switch {
@@ -106,17 +110,19 @@ func (s *session) runCommand(words []string) error {
 }
 
 func (s *session) runInput() (result error) {
-	lines := bufio.NewScanner(s.In)
-	lines.Buffer(nil, respclient.MaxBulkBytes)
+	readLine, interactive := s.newLineReader()
 	for {
-		if s.Terminal {
-			fmt.Fprint(s.Out, s.Addr, "> ")
+		if interactive {
 			result = nil
 		}
-		if !lines.Scan() {
-			return errors.Join(result, lines.Err())
+		line, err := readLine()
+		if err == io.EOF {
+			return result
+		} else if err != nil {
+			return errors.Join(result, err)
 		}
-		switch words, ok := quoting.SplitString(lines.Text()); {
+		words, ok := quoting.SplitString(line)
+		switch {
 		case !ok:
 			fmt.Fprintln(s.Out, "Invalid argument(s)")
 			result = errFailed

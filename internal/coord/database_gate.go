@@ -1,6 +1,7 @@
 package coord
 
 import (
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/rounds"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -11,10 +12,13 @@ import (
 // FLUSHDB affect whole databases, and join no queue. They keep their place in that order with a gate: later
 // requests for those databases wait outside, until the earlier ones have ended and the command has taken
 // effect. Requests for other databases pass, unless their client already has one waiting.
+//
+// The gate also holds a cache's writes while a server makes room for them (server_room.go).
 
 // databaseGate runs one such command at a time.
 type databaseGate struct {
 	closed  bool
+	forRoom bool       // it has no command, and opens when writes may continue
 	command step.Input // OpSwap, or an OpFlush that is Gated
 	swap    swapProgress
 
@@ -31,6 +35,29 @@ func (g *databaseGate) affects(db kv.DB) bool {
 	return db == in.DB || in.DB == step.AllDatabases || in.Op == step.OpSwap && db == kv.DB(in.N)
 }
 
+// stops reports whether a request must wait even if its client has none waiting.
+func (g *databaseGate) stops(in *step.Input) bool {
+	if g.forRoom {
+		return in.Op != step.OpCommand || in.Cmd.Is(spec.DenyOOM)
+	}
+	return in.Uses(g.affects)
+}
+
+// enterGate starts a client's request that holdInput has not kept back, or closes the gate for it.
+func (c *Core) enterGate(in *step.Input) {
+	if needsGate(in) {
+		c.closeGate(in)
+		return
+	}
+	admitted := c.room.admit(in)
+	if admitted || c.gate.closed {
+		c.handleRequest(c.base.Databases.Translate(in), rounds.FromClient)
+		return
+	}
+	c.gate = databaseGate{closed: true, forRoom: true, conns: map[step.ConnID]bool{}}
+	c.holdInput(in)
+}
+
 // holdInput keeps back a client's input if it must wait for the gate, and reports whether it has consumed it.
 func (c *Core) holdInput(in *step.Input) bool {
 	g := &c.gate
@@ -40,11 +67,13 @@ func (c *Core) holdInput(in *step.Input) bool {
 			return false
 		}
 	case step.InRequest:
-		if in.Op == step.OpReadSnapshot || in.Op == step.OpDropSnapshot || in.Op == step.OpUnblock || in.Op >= step.OpResize {
+		exempt := in.Op == step.OpReadSnapshot || in.Op == step.OpDropSnapshot || in.Op == step.OpUnblock || in.Op >= step.OpResize
+		followsWrites := g.forRoom && in.Op == step.OpSettled
+		if exempt && !followsWrites {
 			return false
 		}
 		g.holdsAll = g.holdsAll || needsGate(in)
-		if !g.holdsAll && !g.conns[in.Conn] && !in.Uses(g.affects) {
+		if !g.holdsAll && !g.conns[in.Conn] && !g.stops(in) {
 			return false
 		}
 		if c.work.Requests.Load()+len(g.held) >= c.base.Config.MaxOperations {
@@ -66,7 +95,16 @@ func (c *Core) closeGate(in *step.Input) {
 // advanceGate continues the gate's command. Once that has ended, it passes on the inputs that were held.
 func (c *Core) advanceGate() {
 	for g := &c.gate; g.closed && c.base.Serving; { // nothing may start after Stop
-		if g.command.Op == step.OpSwap && !c.advanceSwap() || g.command.Op != step.OpSwap && !c.submitFlush() {
+		var opens bool
+		switch {
+		case g.forRoom:
+			opens = !c.room.delaysWrites()
+		case g.command.Op == step.OpSwap:
+			opens = c.advanceSwap()
+		default:
+			opens = c.submitFlush()
+		}
+		if !opens {
 			return
 		}
 		held := g.held

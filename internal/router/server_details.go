@@ -79,6 +79,9 @@ func (d *serverDetails) recordHeartbeat(frame []byte) {
 	if d.mu.protocol >= wire.PlacesProtocol {
 		rest, ok = wire.NextCensus(rest, &census)
 	}
+	if d.mu.protocol >= wire.OccupancyProtocol {
+		rest, ok = wire.NextOccupancy(rest, new(wire.Occupancy))
+	}
 	d.mu.measured, d.mu.space, d.mu.dataBytes = ok, census.Space, 0
 	for len(rest) > 0 {
 		var k wire.Keyspace

@@ -23,6 +23,9 @@ import (
 // between.
 const gcPartitionsPerTick = 4
 
+// urgentRecordsPerTick is how many records a server visits in one tick if it needs the room.
+const urgentRecordsPerTick = 1 << 17
+
 // TombstoneGC is the state of tombstone garbage collection.
 type TombstoneGC struct {
 	began     int64                 // start of the latest round, in monotonic milliseconds
@@ -34,6 +37,17 @@ type TombstoneGC struct {
 	// Restored is the partitions with hints from before startup. Some of those may have been cleared
 	// without the journal recording it: see collectPartition.
 	Restored reqtable.PartitionSet
+	// UrgentRecords is the number of records on a server that needs the room of its garbage now, or 0.
+	UrgentRecords uint64
+}
+
+func (f *TombstoneGC) isUrgent() bool { return f.UrgentRecords > 0 }
+
+func (f *TombstoneGC) partitionsPerTick() uint64 {
+	if !f.isUrgent() {
+		return gcPartitionsPerTick
+	}
+	return max(gcPartitionsPerTick, urgentRecordsPerTick*kv.Partitions/f.UrgentRecords)
 }
 
 // beginGCRound makes the starting sweep look for garbage, if a round is due. Such a sweep's digests must be
@@ -47,7 +61,11 @@ func (c *Healing) beginGCRound() {
 }
 
 func (c *Healing) gcRoundDue() bool {
-	return c.GC.Due.Empty() && c.Time.MonoMillis-c.GC.began >= c.Config.GCIntervalMillis
+	interval := c.Config.GCIntervalMillis
+	if c.GC.isUrgent() {
+		interval = min(interval, minSweepPause)
+	}
+	return c.GC.Due.Empty() && c.Time.MonoMillis-c.GC.began >= interval
 }
 
 // advanceGCHorizon is called at the end of a sweep. If its digests were synced, everything that was settled
@@ -71,10 +89,13 @@ func (c *Healing) scheduleGC(p kv.Partition, soonest int64) {
 // records.
 func (c *Healing) TickGC() {
 	f := &c.GC
+	if f.isUrgent() {
+		c.History.EnsureTimeDurable(c.Time.Expiry) // the same row has the settled version, which bounds the next round
+	}
 	if f.Due.Empty() || !c.History.EnsureTimeDurable(f.through) {
 		return
 	}
-	for n := 0; n < gcPartitionsPerTick && !f.Due.Empty(); f.next = (f.next + 1) % kv.Partitions {
+	for n := uint64(0); n < f.partitionsPerTick() && !f.Due.Empty(); f.next = (f.next + 1) % kv.Partitions {
 		if f.Due.Has(f.next) {
 			f.Due.Remove(f.next) // if it cannot be collected now, the next round retries
 			c.collectPartition(f.next, c.Peers.CleanReady(f.next), wire.ForgetCounting)

@@ -14,8 +14,9 @@ import (
 // sentHeartbeat is the router's state when it sent a heartbeat.
 type sentHeartbeat struct {
 	id       uint64
-	deleted  int64 // Peers.deleted
-	caughtUp bool  // the server has been in sync in this session
+	deleted  int64  // Peers.deleted
+	demand   Demand // Peers.Demand
+	caughtUp bool   // the server has been in sync in this session
 }
 
 // partitionsToCount returns a heartbeat's Value: the server's replicas that are not dirty.
@@ -38,6 +39,10 @@ func (c *Peers) UpdateCounts(s *Server, f *wire.Frame) {
 	census, list := wire.Census{Partitions: wire.AllPartitions}, f.Value
 	if s.Protocol >= wire.PlacesProtocol {
 		list, s.Measured = wire.NextCensus(list, &census)
+	}
+	s.Occupancy = wire.Occupancy{}
+	if s.Protocol >= wire.OccupancyProtocol {
+		list, s.Measured = wire.NextOccupancy(list, &s.Occupancy)
 	}
 	s.Memory, s.Disk, s.Space, s.Keyspace = f.Memory, f.Disk, census.Space, c.appendUnflushed(s.Keyspace[:0], list, f.RequestID)
 	if f.RequestID == s.heartbeat.id {

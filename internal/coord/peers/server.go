@@ -69,6 +69,8 @@ type Server struct {
 	Memory   uint16 // used, in thousandths of the limit
 	Disk     uint16 // used, in thousandths of the limit
 
+	Occupancy wire.Occupancy // as of the last heartbeat; zero if its protocol has none
+
 	Owed           uint64                 // number of hints
 	Missed         bool                   // it may have hints that are not for writes in flight: see hints/inflight.go
 	DirtyCount     uint32                 // number of dirty partitions

@@ -117,6 +117,9 @@ func (s *Session) handleHeartbeat(f *wire.Frame, durable LSN, out *Responses) er
 	if s.protocol >= wire.PlacesProtocol {
 		s.reply.Value = wire.AppendCensus(nil, &wire.Census{Space: capacity.Space, Partitions: countPartitions(f.Value)})
 	}
+	if s.protocol >= wire.OccupancyProtocol {
+		s.reply.Value = wire.AppendOccupancy(s.reply.Value, &capacity.Occupancy)
+	}
 	for _, k := range s.r.store.Keyspace(f.Value) {
 		s.reply.Value = wire.AppendKeyspace(s.reply.Value, &k)
 	}

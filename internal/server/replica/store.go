@@ -132,6 +132,7 @@ type Capacity struct {
 	Accepts      wire.Capacity
 	Memory, Disk uint16 // usage, in thousandths of the limit
 	Space        wire.Space
+	Occupancy    wire.Occupancy
 }
 
 // Expiries is the result of Store.Expire.

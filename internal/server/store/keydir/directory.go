@@ -26,6 +26,7 @@ type Directory struct {
 	sum          uint64
 	live         uint64
 	size         int64
+	liveSize     int64
 	highest      kv.Version
 	lsn          replica.LSN // highest LSN passed to Put
 	prefetchSink uint64      // keeps the compiler from eliminating the loads in Prefetch
@@ -144,6 +145,7 @@ func (d *Directory) Put(db kv.DB, hash kv.Hash, key []byte, head kv.Head, lsn re
 	d.sum += d.digests[p].Sum - before
 	if head.Kind == kv.Live {
 		d.live++
+		d.liveSize += SizeOf(key)
 	}
 	t.updateCounts(hash, key, head, 1)
 	if d.highest.Less(head.Version) {
@@ -165,6 +167,7 @@ func (d *Directory) subtractRecord(t *table, hash kv.Hash, key []byte, head kv.H
 	t.updateCounts(hash, key, head, -1)
 	if head.Kind == kv.Live {
 		d.live--
+		d.liveSize -= SizeOf(key)
 	}
 }
 
@@ -229,6 +232,9 @@ func (d *Directory) Live() uint64 { return d.live }
 
 // Size estimates the memory used by the records, in bytes. It excludes the space of removed records.
 func (d *Directory) Size() int64 { return d.size }
+
+// LiveSize is Size without the tombstones.
+func (d *Directory) LiveSize() int64 { return d.liveSize }
 
 // KeyOverhead is the memory that a key needs in addition to its own bytes: the rest of its record, and its
 // share of the slots and of spare capacity.

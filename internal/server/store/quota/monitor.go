@@ -120,7 +120,7 @@ func (r *Monitor) pollDisk() {
 	r.polledAt, r.written = time.Now(), 0
 	u, err := r.fs.GetDiskUsage(r.dir)
 	if err != nil { // not every file system reports usage
-		r.free = math.MaxInt64
+		r.reserve, r.free = 0, math.MaxInt64
 		return
 	}
 	r.reserve, r.free = int64(min(maxReserve, u.TotalBytes/reserveDivisor)), int64(u.AvailBytes)
@@ -158,6 +158,21 @@ func (r *Monitor) DiskNearWarning() bool { return r.disk.thousandths() >= rearmT
 
 // Free returns the free disk space in bytes.
 func (r *Monitor) Free() int64 { return r.free }
+
+// MeasureDiskRoom polls the disk, and returns the size up to which files of the given bytes may grow.
+func (r *Monitor) MeasureDiskRoom(bytes int64) int64 {
+	r.pollDisk()
+	if r.free == math.MaxInt64 {
+		return r.free
+	}
+	return max(0, bytes+r.free-r.reserve)
+}
+
+// DiskReserve returns the free bytes below which new records are refused, or 0 if the disk's size is unknown.
+func (r *Monitor) DiskReserve() int64 { return r.reserve }
+
+// MemoryLimit returns the bytes of key memory from which new records are refused.
+func (r *Monitor) MemoryLimit() int64 { return r.memory.limit }
 
 // DiskAtLeast reports whether the disk's total size is at least bytes.
 func (r *Monitor) DiskAtLeast(bytes int64) bool { return r.total >= bytes }

@@ -20,6 +20,7 @@ type Store struct {
 	maintenance  maintenance
 	warmup       warmup
 	compared     comparedBlocks
+	diskRoom     int64 // see measureOccupancy
 	corruptCount uint64
 
 	removed      []removedKey          // scratch
@@ -182,7 +183,9 @@ func (s *Store) Capacity() replica.Capacity {
 	s.maintenance.pace(0)
 	s.updateQuota(0)
 	s.log.pool.replenishIfFailed(s.log.segmentSize(0))
+	occupancy := s.measureOccupancy()
 	r := s.quota.Capacity()
+	r.Occupancy = occupancy
 	if r.Accepts = s.writeCapacity(); !s.log.canAppend(0) {
 		r.Accepts = wire.CapacityFull
 	}

@@ -70,10 +70,15 @@ func (s *modelStore) Apply(batch []replica.Write, outcomes []replica.Outcome) (r
 	if err := s.err(); err != nil {
 		return 0, err
 	}
-	return s.ApplyWithCapacity(s.faults.Capacity, batch, outcomes)
+	return s.ApplyWithCapacity(s.Capacity().Accepts, batch, outcomes)
 }
 
-func (s *modelStore) Capacity() replica.Capacity { return s.faults.capacity() }
+func (s *modelStore) Capacity() replica.Capacity {
+	if s.faults.Limits != (Limits{}) {
+		return s.faults.Limits.measure(s)
+	}
+	return s.faults.capacity()
+}
 
 func (s *modelStore) Flush(db kv.DB, version kv.Version) (replica.LSN, error) {
 	if err := s.err(); err != nil {

@@ -51,6 +51,7 @@ type Faults struct {
 	Full      bool          // all writes fail
 	Capacity  wire.Capacity // space for records; the store's own metadata can always be written
 	Space     wire.Space    // the capacity that the server reports; zero: plenty
+	Limits    Limits        // replaces Capacity and Space; only the model supports it
 	SyncFails bool          // the next sync fails, and leaves it unknown which data reached the disk
 	ReadFails bool          // values can't be read
 	// ReadMillis is the latency of reading a value. Only the request that needs the value waits.

@@ -1,0 +1,237 @@
+package coord
+
+import (
+	"math"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
+	"github.com/distributedstorage/ds/internal/coord/peers"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
+
+// A cache's server may run out of memory for keys, or of disk space, before the store reaches maxmemory.
+// While clients write, these rules keep room on it:
+//
+//  1. Keys are evicted if its live data exceeds a share of either resource. Garbage does not count.
+//  2. Tombstones and expired records are collected without the usual pauses if they take much of the rest.
+//  3. Writes wait at the gate (database_gate.go) if they would outrun 1 and 2, for at most maxRoomWaitMillis.
+//  4. Other files may take every byte that eviction frees. So a disk that has no room for half of the data
+//     that it once held causes neither eviction nor waiting, and the server refuses writes.
+const (
+	memoryShare = 0.85 // a server warns at 0.9
+	diskShare   = 0.75 // the log of a nearly full disk is 1.2 times its live data
+
+	// Writes wait while less than 1/marginDivisor of a resource is free. The margin is for writes in flight.
+	marginDivisor     = 16
+	maxRoomWaitMillis = 5000
+	// demandMillis is how long after a write the rules apply.
+	demandMillis = 1000
+
+	// A record's approximate bytes on a server, beyond its key and value.
+	memoryPerRecord, diskPerRecord = 52, 25
+)
+
+// roomKeeper applies these rules.
+type roomKeeper struct {
+	base  *step.Base
+	peers *peers.Peers
+
+	plan         roomPlan
+	demandUntil  int64                         // end of the latest write's demandMillis, in monotonic milliseconds
+	waitingSince int64                         // when the first write met the present shortage
+	waiting      bool                          // waitingSince is valid
+	peakDisk     [placement.MaxServers]float64 // most live bytes since the server last had ample disk space
+}
+
+// roomPlan is what the servers' latest heartbeats call for.
+type roomPlan struct {
+	enabled    bool             // the store is a cache, and has keys that it may evict
+	excess     int64            // bytes of keys and values to evict from fullest
+	fullest    placement.Server // valid if excess is positive
+	collectFor uint64           // records of the largest server to which rule 2 applies; 0 if there is none
+	exhausted  bool             // a server has reached its margin
+
+	pollAt, waitAt peers.Demand // values of Peers.Demand above which servers are polled, and writes wait
+}
+
+// update replaces the plan. stored is the result of evictor.measure.
+func (k *roomKeeper) update(limit *step.Limit, stored *step.Stored) {
+	never := peers.Demand{Memory: math.MaxInt64, Disk: math.MaxInt64}
+	k.plan = roomPlan{enabled: limit.Evicts(stored), pollAt: never, waitAt: never}
+	if !k.plan.enabled {
+		return
+	}
+	pageGarbage := int64(k.peers.Stored.Bytes) - int64(stored.Bytes-stored.Unverified)
+	neededPages := 1 - float64(pageGarbage)/float64(max(k.peers.Hidden, 1))
+	for i := range k.peers.Servers {
+		s := &k.peers.Servers[i]
+		if s.ReflectsEviction() {
+			k.planServer(s, neededPages)
+		}
+	}
+	if !k.isShort() {
+		k.waiting = false
+	}
+	if !k.hasDemand() {
+		k.plan.excess, k.plan.collectFor = 0, 0
+	}
+}
+
+// planServer adds a server's needs to the plan. neededPages is the share of hidden records that keys need.
+func (k *roomKeeper) planServer(s *peers.Server, neededPages float64) {
+	o := &s.Occupancy
+	records, bytes := countLive(s.Keyspace, neededPages)
+	memory := float64(o.RecordMemory) * records / float64(max(o.Records, 1))
+	k.planEviction(s, bytes, memory, memoryShare*float64(o.MemoryLimit))
+	credit := peers.Demand{Memory: int64(s.Space.Memory) - int64(o.MemoryLimit/marginDivisor), Disk: math.MaxInt64 / 2}
+
+	garbageMemory := float64(s.Space.Keys) - memory
+	expiredFillDisk := s.Space.Disk < 2*o.DiskReserve && records < float64(o.Records)
+	if garbageMemory > float64(s.Space.Memory)/3 || expiredFillDisk {
+		k.plan.collectFor = max(k.plan.collectFor, s.Space.Keys/memoryPerRecord)
+	}
+
+	if o.DiskReserve > 0 {
+		disk, target := bytes+diskPerRecord*records, diskShare*float64(o.DiskRoom)
+		peak := &k.peakDisk[s.Number]
+		if disk > *peak || disk < target/2 {
+			*peak = disk
+		}
+		if target <= *peak/2 { // rule 4
+			return
+		}
+		k.planEviction(s, bytes, disk, target)
+		credit.Disk = int64(s.Space.Disk) - int64(min(o.DiskRoom/marginDivisor, o.DiskReserve/2))
+	}
+	k.planWaiting(s, credit)
+}
+
+// countLive returns the records and bytes of an encoded list of databases, without garbage pages.
+func countLive(list []byte, neededPages float64) (records, bytes float64) {
+	var db wire.Keyspace
+	for rest, ok := wire.NextKeyspace(list, &db); ok; rest, ok = wire.NextKeyspace(rest, &db) {
+		share := 1.0
+		if db.DB.Hidden() {
+			share = neededPages
+		}
+		records += share * float64(db.Keys)
+		bytes += share * float64(db.Bytes)
+	}
+	return records, bytes
+}
+
+// planEviction applies rule 1 to one resource. bytes is the size of the server's keys and values.
+func (k *roomKeeper) planEviction(s *peers.Server, bytes, used, target float64) {
+	if used <= target {
+		return
+	}
+	excess := int64(bytes * (1 - target/used))
+	if excess > k.plan.excess {
+		k.plan.excess, k.plan.fullest = excess, s.Number
+	}
+}
+
+// planWaiting applies rule 3. credit is what the server had free above its margins at its latest heartbeat.
+func (k *roomKeeper) planWaiting(s *peers.Server, credit peers.Demand) {
+	p, counted := &k.plan, s.CountedDemand()
+	if s.Latency.Slow() && len(k.peers.Links) > 1 { // its writes become hints
+		return
+	}
+	if credit.Memory <= 0 || credit.Disk <= 0 || s.Room != wire.CapacityAvailable {
+		p.exhausted = true
+		return
+	}
+	p.pollAt.Lower(counted.Memory+credit.Memory/2, counted.Disk+credit.Disk/2)
+	p.waitAt.Lower(counted.Memory+credit.Memory, counted.Disk+credit.Disk)
+}
+
+// tighten returns the limit, lowered by as much as the fullest server must shed.
+func (k *roomKeeper) tighten(limit step.Limit, stored *step.Stored) step.Limit {
+	if k.plan.excess > 0 {
+		limit.Bytes = min(limit.Bytes, max(1, int64(stored.Bytes-stored.Unverified)-k.plan.excess))
+	}
+	return limit
+}
+
+// wantsVictims reports whether evicting a partition's keys helps.
+func (k *roomKeeper) wantsVictims(p kv.Partition) bool {
+	return k.plan.excess == 0 || k.base.Places.Copy(p, k.plan.fullest) >= 0
+}
+
+// wantsPoll reports whether the plan needs new heartbeats. The arguments count from the evictor's latest poll.
+func (k *roomKeeper) wantsPoll(millis, sentBytes int64) bool {
+	if !k.plan.enabled || !k.hasDemand() {
+		return false
+	}
+	expected := k.peers.Demand
+	if sentBytes > pollBytes { // scripts and commands such as COPY write more than their arguments
+		expected.Disk += sentBytes
+	}
+	reclaiming := k.plan.exhausted || k.plan.collectFor > 0
+	return expected.Exceeds(k.plan.pollAt) || reclaiming && millis >= step.TickInterval
+}
+
+// pollBytes exceeds the size of a poll of all servers, so that polls do not cause further ones.
+const pollBytes = 16 << 10
+
+func (k *roomKeeper) hasDemand() bool {
+	return k.base.Time.MonoMillis < k.demandUntil || k.delaysWrites()
+}
+
+// isShort reports whether a server has reached its margin, or may have since its latest heartbeat.
+func (k *roomKeeper) isShort() bool {
+	return k.plan.enabled && (k.plan.exhausted || k.peers.Demand.Exceeds(k.plan.waitAt))
+}
+
+// delaysWrites reports whether the writes that admit has turned away must still wait.
+func (k *roomKeeper) delaysWrites() bool {
+	return k.waiting && k.isShort() && !k.base.Failed && k.base.Time.MonoMillis-k.waitingSince < maxRoomWaitMillis
+}
+
+// admit reports whether a client's request may start, and if so counts its demand.
+func (k *roomKeeper) admit(in *step.Input) bool {
+	if !k.plan.enabled {
+		return true
+	}
+	demand := estimateDemand(in)
+	if demand == (peers.Demand{}) {
+		return true
+	}
+	k.demandUntil = k.base.Time.MonoMillis + demandMillis
+	if k.isShort() && !k.waiting {
+		k.waiting, k.waitingSince = true, k.base.Time.MonoMillis
+	}
+	if k.delaysWrites() {
+		return false
+	}
+	k.peers.Demand.Memory += demand.Memory
+	k.peers.Demand.Disk += demand.Disk
+	return true
+}
+
+// estimateDemand returns the room that a request needs if all its keys are new. It is zero for reads and
+// deletions.
+func estimateDemand(in *step.Input) (d peers.Demand) {
+	add := func(key []byte, a *command.Args) {
+		d.Memory += memoryPerRecord + int64(len(key))
+		d.Disk += diskPerRecord + int64(len(key)+len(a.Value))
+	}
+	if in.Op == step.OpCommand && in.Cmd.Is(spec.DenyOOM) {
+		add(in.Key, &in.Args)
+	}
+	for i := range in.Statements {
+		p := &in.Statements[i]
+		switch {
+		case p.Script != nil:
+			add(nil, &command.Args{})
+		case p.Cmd != nil && p.Cmd.Is(spec.DenyOOM):
+			for j, key := range p.Keys {
+				add(key, &p.Args[j])
+			}
+		}
+	}
+	return d
+}

@@ -1,0 +1,160 @@
+package sim
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
+)
+
+// Both limits hold 200 of the keys that smallCache writes.
+var (
+	smallMemory = serverdisk.Limits{Memory: 200 * 62, Disk: 1 << 30}
+	smallDisk   = serverdisk.Limits{Memory: 1 << 30, Disk: 200 * 1000}
+)
+
+// smallCache is a cache whose server 0 fills long before maxmemory.
+type smallCache struct {
+	*harness
+	written int
+}
+
+func newSmallCache(t *testing.T, g placement.Geometry, limits serverdisk.Limits) *smallCache {
+	s := &smallCache{harness: newHarness(t, func(c *step.Config) { c.Geometry, c.GCIntervalMillis = g, 1e9 })}
+	s.Limit = step.Limit{Bytes: 1 << 30, Policy: wire.LRU, Samples: 5}
+	s.setLimits(limits)
+	return s
+}
+
+func (s *smallCache) setLimits(limits serverdisk.Limits) {
+	s.Servers[0].Disk.Limits = limits
+	s.Pass(2 * s.Config.HeartbeatMillis)
+}
+
+func (s *smallCache) enqueue(do *command.Command, key int, a command.Args) {
+	s.tag++
+	in := step.Input{Kind: step.InRequest, Cmd: do, Conn: 1, Tag: s.tag, Key: fmt.Appendf(nil, "key:%06d", key), Args: a}
+	s.Router.queue = append(s.Router.queue, in)
+}
+
+// write sets new keys in one pipeline, and returns the number of refusals.
+func (s *smallCache) write(keys int, a command.Args) (refused int) {
+	s.t.Helper()
+	clear(s.answers)
+	a.Value = make([]byte, 973)
+	for range keys {
+		s.enqueue(command.Set, s.written, a)
+		s.written++
+	}
+	s.Settle()
+	for waited := 0; len(s.answers) < keys; waited += step.TickInterval {
+		if waited > 20_000 {
+			s.t.Fatalf("%d of %d writes have a reply", len(s.answers), keys)
+		}
+		s.Pass(step.TickInterval)
+	}
+	for _, reply := range s.answers {
+		if reply == "OOM" {
+			refused++
+		}
+	}
+	return refused
+}
+
+func (s *smallCache) mustWrite(keys int, a command.Args) {
+	s.t.Helper()
+	refused := s.write(keys, a)
+	if refused > 0 {
+		s.t.Fatalf("%d of %d writes were refused", refused, keys)
+	}
+}
+
+func (s *smallCache) expectKeys(least, most uint64) {
+	s.t.Helper()
+	s.Pass(2000)
+	keys := s.Router.effects.Stored.Keys
+	if keys < least || keys > most {
+		s.t.Fatalf("the store has %d keys, want %d to %d", keys, least, most)
+	}
+}
+
+func forEachResource(t *testing.T, test func(*testing.T, serverdisk.Limits)) {
+	t.Run("memory", func(t *testing.T) { test(t, smallMemory) })
+	t.Run("disk", func(t *testing.T) { test(t, smallDisk) })
+}
+
+// A pipeline of three times the server's capacity succeeds, and leaves the server well used.
+func TestFullServerEvicts(t *testing.T) {
+	forEachResource(t, func(t *testing.T, limits serverdisk.Limits) {
+		s := newSmallCache(t, placement.New(1, 0, 4), limits)
+		s.mustWrite(600, command.Args{})
+		s.expectKeys(140, 170)
+	})
+}
+
+// The third of the keys that the small server does not hold stays, and no replica falls behind.
+func TestFullServerEvictsOnlyItsKeys(t *testing.T) {
+	forEachResource(t, func(t *testing.T, limits serverdisk.Limits) {
+		s := newSmallCache(t, placement.New(3, 1, 4), limits)
+		s.mustWrite(600, command.Args{})
+		s.expectKeys(140+170, 170+230)
+		c := s.Router.Convergence()
+		if !c.Converged {
+			t.Errorf("the replicas are not equal: %+v", c)
+		}
+	})
+}
+
+func TestFullServerNeedsAnEvictingPolicy(t *testing.T) {
+	forEachResource(t, func(t *testing.T, limits serverdisk.Limits) {
+		s := newSmallCache(t, placement.New(1, 0, 4), limits)
+		cache := s.Limit
+		s.Limit = step.Limit{}
+		s.Pass(1000)
+		s.mustWrite(200, command.Args{})
+		for _, s.Limit = range []step.Limit{{Policy: wire.LRU}, {Bytes: 1 << 30}, {Bytes: 1 << 30, Policy: wire.OnlyVolatile | wire.LRU}} {
+			s.Pass(1000)
+			if s.write(1, command.Args{}) != 1 {
+				t.Fatalf("a full server accepts a write with %+v", s.Limit)
+			}
+			s.expectKeys(200, 200)
+		}
+		s.Limit = cache
+		s.expectKeys(200, 200) // no write needs the room yet
+		s.mustWrite(10, command.Args{})
+	})
+}
+
+func TestFullServerDropsGarbageFirst(t *testing.T) {
+	forEachResource(t, func(t *testing.T, limits serverdisk.Limits) {
+		s := newSmallCache(t, placement.New(1, 0, 4), limits)
+		s.mustWrite(80, command.Args{})
+		for range 3 {
+			s.mustWrite(60, command.Args{Flags: command.PX, N: 1000})
+			s.Pass(1100)
+			s.mustWrite(60, command.Args{})
+			for i := range 60 {
+				s.enqueue(command.Del, s.written-1-i, command.Args{})
+			}
+			s.Settle()
+		}
+		s.expectKeys(80, 80)
+	})
+}
+
+// Another program takes all the space that eviction frees, and later releases it.
+func TestFullServerKeepsHalfBesideOtherFiles(t *testing.T) {
+	s := newSmallCache(t, placement.New(1, 0, 4), smallDisk)
+	s.mustWrite(140, command.Args{})
+	for limits := smallDisk; limits.Disk > 0; limits.Disk -= 10_000 {
+		s.setLimits(limits)
+		s.write(1, command.Args{})
+	}
+	s.expectKeys(70, 100)
+	s.setLimits(smallDisk)
+	s.mustWrite(200, command.Args{})
+}

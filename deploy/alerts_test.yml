@@ -152,6 +152,17 @@ tests:
   - eval_time: 11m
     alertname: RottenRecords
     exp_alerts: [{exp_labels: {severity: ticket, instance: b}, exp_annotations: {summary: "Corrupt records were found on a disk"}}]
+- name: a loss stays through a failover, and is acknowledged at 2h
+  interval: 1m
+  input_series:
+  - {series: 'ds_unacknowledged_losses{job="ds-router", instance="a"}', values: '0x4 1x94 stale'}
+  - {series: 'ds_unacknowledged_losses{job="ds-router", instance="b"}', values: '_x102 1x17 0x20'}
+  alert_rule_test:
+  - {eval_time: 4m, alertname: LossUnacknowledged}
+  - eval_time: 101m
+    alertname: LossUnacknowledged
+    exp_alerts: [{exp_labels: {severity: page, job: ds-router}, exp_annotations: {summary: "Data was lost: run dsctl loss"}}]
+  - {eval_time: 126m, alertname: LossUnacknowledged}
 - name: damaged collections stay through a failover, and are salvaged at 20m
   interval: 1m
   input_series:

@@ -52,6 +52,9 @@ func (c *Core) handleRequest(in *step.Input, from rounds.Origin) {
 	case in.Op == step.OpScrub:
 		c.handleScrub(r)
 		return
+	case in.Op == step.OpLoss, in.Op == step.OpRecordLoss:
+		c.handleLoss(r)
+		return
 	case in.Op == step.OpConverged && in.N == 1 && c.hints.Table.Len() > 0:
 		r.Before.Seq = c.hints.Versions.Last
 		c.work.AwaitSettled.Push(r)

@@ -71,6 +71,7 @@ func (r *Router) Report(ctx context.Context, withHistory bool) health.Report {
 	rep.Routers, rep.Counting = r.describeSelf(), counting
 	rep.SetRebalancing(&f.Resizing)
 	// Problems that Facts does not cover are added here, with rep.Add.
+	rep.AddLoss(r.Loss())
 	r.front.reportAccess(&rep)
 	if r.cfg.OneDisk {
 		rep.Warn("All data is on one disk", "This store runs in one process with one volume. If that disk is lost, "+

@@ -36,7 +36,7 @@ var pageMetrics = []struct {
 		prometheus.CounterValue, func(u *coord.PageUsage) int64 { return u.CollectorPasses }},
 }
 
-// emitCoreUsage emits the metrics of pages and transactions.
+// emitCoreUsage emits the metrics of pages, transactions and losses.
 func (g gauges) emitCoreUsage(to chan<- prometheus.Metric) {
 	if !isClosed(g.r.serving) {
 		return
@@ -46,6 +46,7 @@ func (g gauges) emitCoreUsage(to chan<- prometheus.Metric) {
 	g.r.mu.Unlock()
 	emit(to, txnBytes, prometheus.GaugeValue, float64(vitals.TxnBytes))
 	emit(to, longScripts, prometheus.GaugeValue, float64(vitals.LongScripts))
+	emit(to, unacknowledgedLosses, prometheus.GaugeValue, float64(g.r.Loss().Count))
 	for _, m := range pageMetrics {
 		emit(to, m.desc, m.kind, float64(m.value(&usage)))
 	}

@@ -35,6 +35,10 @@ groups:
       or (max_over_time(ds_clean_lost_total[1h]) > 0 unless last_over_time(ds_clean_lost_total[1h] offset 1h) > 0)
     labels: {severity: page}
     annotations: {summary: "An acknowledged write was lost on all replicas"}
+  - alert: LossUnacknowledged # the range bridges a restart or a failover
+    expr: max by (job) (max_over_time(ds_unacknowledged_losses[5m])) > 0
+    labels: {severity: page}
+    annotations: {summary: "Data was lost: run dsctl loss"}
   - alert: CollectionsDamaged # a new leader needs some time to find them again
     expr: max by (job) (max_over_time(ds_damaged_collections[5m])) > 0
     labels: {severity: page}

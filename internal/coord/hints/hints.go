@@ -28,6 +28,7 @@ type Hints struct {
 	Partitions Partitions
 	Buffer     Buffer
 	Collapser  Collapser
+	LossRecord LossRecord
 
 	Flushes  []Flush // the latest flush of each database
 	FlushSeq uint64  // journal sequence at which all flushes are durable
@@ -44,6 +45,7 @@ type Hints struct {
 func (c *Hints) Init(b *step.Base, j *rows.Journal, p *peers.Peers) {
 	c.Base, c.Journal, c.Peers = b, j, p
 	c.Versions = Versions{Base: b}
+	c.LossRecord = LossRecord{journal: j}
 	c.Buffer = Buffer{Base: b, journal: j, peers: p, table: &c.Table, counts: &c.Counts}
 	c.Collapser = Collapser{Base: b, hints: c}
 }

@@ -54,6 +54,7 @@ func (c *reader) knownAbsent(o *Op) bool {
 func (c *Rounds) replaceLost(o *Op, losesData bool) {
 	if losesData {
 		c.Event(step.Event{Kind: step.EventLost, DB: o.DB, Partition: o.Partition(), Version: c.reads.facts.Hint.Head.Version})
+		c.Hints.LossRecord.Add("No replica has the newest record of a key.")
 		c.Work.publishLoss(o)
 		c.Work.Pages.CollectThoroughly()
 		if o.DB.Hidden() || o.Found.Type != kv.TypeString { // an older record may name deleted pages

@@ -22,6 +22,7 @@ import (
 //	v  1024 u16, "scrub"             the scrub: status.Scrub, verified replicas u8 of each partition [1024]
 //	v  1024 u16, "servers"           until the first collection: bitmap of upgraded servers u64, epoch u64
 //	v  1024 u16, "hold"              see internal/coord/feed/hold.go
+//	v  1024 u16, "loss"              unacknowledged losses of data: status.Loss
 //	f  db u16                        a flush: version
 //	s  low u64                       suspect versions: high u64, a bit for each partition [128]
 //	l  epoch u64                     an earlier incarnation: journal sequence u64, ceiling u64;
@@ -49,6 +50,8 @@ var (
 	InspectionKey = append(appendNumbers([]byte{ValueRows}, kv.Partitions), "inspection"...)
 	// HoldKey has the change feed's hold on tombstone GC. Releases up to 0.3.0 ignore it.
 	HoldKey = append(appendNumbers([]byte{ValueRows}, kv.Partitions), "hold"...)
+	// LossKey exists while a loss of data awaits acknowledgement. Releases up to 0.4.0 ignore it.
+	LossKey = append(appendNumbers([]byte{ValueRows}, kv.Partitions), "loss"...)
 	// CollectionsKey makes releases up to 0.2.0 refuse the journal. They quote the key in their error.
 	CollectionsKey = []byte("written by release 0.3.0 or later: run that release")
 )

@@ -1,0 +1,36 @@
+package hints
+
+import (
+	"github.com/distributedstorage/ds/internal/coord/rows"
+	"github.com/distributedstorage/ds/internal/coord/status"
+)
+
+// LossRecord keeps known losses of data in the journal until the operator acknowledges them.
+type LossRecord struct {
+	journal *rows.Journal
+
+	Current status.Loss
+	Seq     uint64 // journal sequence at which Current is durable
+}
+
+// Add records a loss. cause consists of whole sentences.
+func (l *LossRecord) Add(cause string) {
+	now := &l.journal.Time
+	l.Current = status.Loss{Count: l.Current.Count + 1, At: now.Expiry + now.WallOffset, Cause: cause}
+	l.journal.Put(rows.LossKey, status.AppendLoss(nil, &l.Current))
+	l.Seq = l.journal.Seq
+}
+
+// Acknowledge forgets all losses.
+func (l *LossRecord) Acknowledge() {
+	l.Current = status.Loss{}
+	l.journal.Del(rows.LossKey)
+	l.Seq = l.journal.Seq
+}
+
+// Restore loads the journal row at startup, and reports whether it is valid.
+func (l *LossRecord) Restore(row []byte) bool {
+	loss, err := status.DecodeLoss(row)
+	l.Current = loss
+	return err == nil
+}

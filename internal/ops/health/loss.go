@@ -1,0 +1,27 @@
+package health
+
+import (
+	"time"
+
+	"github.com/distributedstorage/ds/internal/coord/status"
+)
+
+// AddLoss adds a problem if the operator has yet to acknowledge a loss of data.
+func (r *Report) AddLoss(l status.Loss) {
+	if l.Count > 0 {
+		r.Add(Problem{Failing, "Data was lost", DescribeLoss(l) + " " + LossAdvice})
+	}
+}
+
+// LossAdvice is the consequence of a loss, and the remedy.
+const LossAdvice = "Keys may be missing or outdated. Restore what you need from a backup, " +
+	"and then run \"dsctl loss --acknowledge\"."
+
+// DescribeLoss returns the cause and the time of the latest loss, in whole sentences.
+func DescribeLoss(l status.Loss) string {
+	text := l.Cause + " This was detected at " + time.UnixMilli(l.At).UTC().Format(time.DateTime) + " UTC"
+	if l.Count > 1 {
+		text += ", after " + Count(int64(l.Count-1), "earlier incident")
+	}
+	return text + "."
+}

@@ -89,7 +89,7 @@ type RouterConfig struct {
 	// Duplication is the replication factor of a new store, minus one. Use NoDuplication for a single
 	// replica. Default: 1 (two replicas).
 	Duplication int
-	// Databases is the number of databases. It cannot be changed later. Default: 16.
+	// Databases is the number of databases. It can be raised later, but not lowered. Default: 16.
 	Databases int
 
 	// Password is the password of the user "default". Default: none is required.

@@ -3,14 +3,16 @@ package transfer
 import (
 	"context"
 	"crypto/rand"
+	"encoding/hex"
 	"fmt"
 	"io"
 
 	"github.com/distributedstorage/ds/internal/datatools/scratch"
 )
 
-// endMarkBytes is the length of the random mark of Redis' diskless replication.
-const endMarkBytes = 40
+// endMarkDigits is the length of the mark of Redis' diskless replication. It must be hexadecimal, because
+// "redis-cli --rdb -" leaves it in its output, and package dump accepts no other trailing data.
+const endMarkDigits = 40
 
 // WriteSyncReply writes a backup in the form of Redis' reply to SYNC: between two marks, or after its length.
 // Its temporary files are in dir, or else in the temporary directory. It writes nothing if a key is damaged,
@@ -29,7 +31,9 @@ func WriteSyncReply(ctx context.Context, a Address, dir string, w io.Writer, end
 }
 
 func writeMarkedDump(s contents, w io.Writer) error {
-	mark := (rand.Text() + rand.Text())[:endMarkBytes]
+	var random [endMarkDigits / 2]byte
+	rand.Read(random[:]) // never fails
+	mark := hex.EncodeToString(random[:])
 	if _, err := fmt.Fprintf(w, "$EOF:%s\r\n", mark); err != nil {
 		return err
 	}

@@ -17,6 +17,10 @@ func (h *host) StartShutdown(id step.ConnID, options resp.Shutdown) bool {
 	s.cfg.Shutdown(options, c.addr)
 	go func() {
 		<-s.done
+		c.mu.Lock()
+		c.finishLocked() // the replies to earlier commands
+		c.mu.Unlock()
+		<-c.out.Done()
 		c.close(reasonStopped)
 	}()
 	return true

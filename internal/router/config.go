@@ -9,6 +9,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/frontend/resp"
 	"github.com/distributedstorage/ds/internal/ops/config"
+	"github.com/distributedstorage/ds/internal/router/journal"
 	"github.com/distributedstorage/ds/internal/sys/certs"
 )
 
@@ -21,6 +22,8 @@ type Config struct {
 	Certificates *certs.Reloader
 
 	OneDisk bool // the servers share the router's process and volume
+	// CheckJournal may refuse a single router's journal before it is loaded; nil = no check.
+	CheckJournal func(*journal.Journal) error
 	// Shutdown stops that process: see respserver.Config.
 	Shutdown func(options resp.Shutdown, from string)
 

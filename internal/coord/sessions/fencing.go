@@ -47,16 +47,17 @@ const (
 
 // String describes the problem and its remedy.
 func (u Fenced) String() string {
+	const inOneContainer = "; in one container, use --salvage yes"
 	switch u {
 	case FencedLost:
 		return "the servers belong to another cluster than this router's volume: mount the right volume; if it is lost, " +
-			"start the router with --adopt (writes that only the lost volume held are lost)"
+			"start the router with --adopt (writes that only the lost volume held are lost)" + inOneContainer
 	case FencedOther:
 		return "the servers know another journal, which has replaced this router's: mount that journal's volume; if it is lost, " +
-			"start the router with --adopt (writes that only the lost volume held are lost)"
+			"start the router with --adopt (writes that only the lost volume held are lost)" + inOneContainer
 	case FencedOlder:
 		return "the servers know a later state of this router's volume: if a replacement runs on a copy of it, stop this router; if an older " +
-			"volume was restored, mount the latest, or start the router with --adopt (writes that only the latest volume held are lost)"
+			"volume was restored, mount the latest, or start the router with --adopt (writes that only the latest volume held are lost)" + inOneContainer
 	case FencedReplaced:
 		return "a server has switched to another router: this one was replaced, stop it"
 	}

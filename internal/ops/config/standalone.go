@@ -16,6 +16,8 @@ type Standalone struct {
 	Router
 	Memory int64 // bytes that the process may use: half for the router, and half for the servers
 	Redis  redisconf.Files
+
+	Salvage bool // recover a damaged volume before the start
 }
 
 // RouterDir is the router's subdirectory in such a store.
@@ -34,7 +36,8 @@ type StandaloneProgram struct {
 // Parse is like ParseRouter.
 func (p StandaloneProgram) Parse(args []string, out io.Writer) (Standalone, Command, error) {
 	s := Standalone{Router: DefaultRouter(), Memory: memoryLimit()}
-	rows := withFlags(s.rows())
+	rows := append(withFlags(s.rows()), Setting{flag: "salvage", value: boolean(&s.Salvage),
+		help: "Recover what is readable from a damaged data directory, or from a copy that was made while the store ran. The original files are kept. It changes nothing in a healthy directory."})
 	for i := range rows {
 		row := &rows[i]
 		if text, ok := p.Defaults[row.flag]; ok {

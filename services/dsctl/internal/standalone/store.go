@@ -40,6 +40,7 @@ type Store struct {
 	settings config.Standalone
 	log      *zap.Logger
 	servers  []*server.Server
+	files    serverFiles // only for use before the servers run
 	started  atomic.Bool // servers is complete
 }
 
@@ -58,6 +59,9 @@ func Run(ctx context.Context, settings config.Standalone, log *zap.Logger, start
 		defer port.TurnOff(context.WithoutCancel(ctx))
 		s.OpsAddr = port.Addr()
 	}
+	if err := salvageVolume(ctx, settings, log); err != nil {
+		return err
+	}
 	if err := importData(ctx, settings, log); err != nil {
 		return err
 	}
@@ -66,7 +70,12 @@ func Run(ctx context.Context, settings config.Standalone, log *zap.Logger, start
 		return err
 	}
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return started(ctx, s) })
+	group.Go(func() error {
+		if err := s.recordPendingLoss(ctx); err != nil {
+			return err
+		}
+		return started(ctx, s)
+	})
 	group.Go(func() error { return s.Wait(ctx) })
 	for _, node := range s.servers {
 		group.Go(func() error { return node.Wait(ctx) })
@@ -93,20 +102,36 @@ func chooseOpsAddr(settings *config.Standalone) string {
 func newStore(settings config.Standalone, cfg router.Config) *Store {
 	cfg.Router, cfg.OneDisk = settings.Router, true
 	cfg.Data = filepath.Join(settings.Data, config.RouterDir)
-	return &Store{Router: router.New(cfg), settings: settings, log: cfg.Log}
+	cfg.Core.Adopt = cfg.Core.Adopt || needsAdoption(&settings)
+	s := &Store{settings: settings, log: cfg.Log}
+	cfg.CheckJournal = s.checkJournal
+	s.Router = router.New(cfg)
+	return s
+}
+
+// countServerDirs returns the number of servers to run. The store may have been created with more than the
+// settings say.
+func countServerDirs(s *config.Standalone) int {
+	count := int(s.Core.Geometry.Servers)
+	for count < placement.MaxServers && exists(filepath.Join(s.Data, serverDir(count))) {
+		count++
+	}
+	return count
+}
+
+// serverMemory returns the memory limit of each of count servers.
+func serverMemory(s *config.Standalone, count int) int64 {
+	return max(s.Memory/2/int64(count), minServerMemory)
 }
 
 // startNodes opens the servers' directories before the router's ports, so that no PING succeeds while keys
 // are being loaded. The caller must call stopNodes, also after an error.
 func (s *Store) startNodes(ctx context.Context) error {
-	count, address := int(s.settings.Core.Geometry.Servers), "127.0.0.1:0"
-	for count < placement.MaxServers && exists(filepath.Join(s.settings.Data, serverDir(count))) { // the store was created with more
-		count++
-	}
+	count, address := countServerDirs(&s.settings), "127.0.0.1:0"
 	for n := range count {
 		node := server.New(server.Config{Log: s.log, Server: config.Server{
 			Number: placement.Server(n), Data: filepath.Join(s.settings.Data, serverDir(n)),
-			SecretFile: s.settings.SecretFile, Memory: max(s.settings.Memory/2/int64(count), minServerMemory),
+			SecretFile: s.settings.SecretFile, Memory: serverMemory(&s.settings, count),
 		}})
 		run, err := node.Open(ctx)
 		if err != nil {
@@ -116,8 +141,9 @@ func (s *Store) startNodes(ctx context.Context) error {
 		}
 		defer func() { run(context.WithoutCancel(ctx), address) }() // it must outlive the router
 		s.servers = append(s.servers, node)
+		s.files = append(s.files, node.Volume())
 	}
-	if err := s.Start(ctx); err != nil {
+	if err := s.startRouter(ctx); err != nil {
 		return err
 	}
 	address = ops.Local(s.ServersAddr())

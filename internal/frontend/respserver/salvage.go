@@ -1,0 +1,15 @@
+package respserver
+
+import "strings"
+
+// OverrideStoredPassword edits the rows of Store.SaveSetting, so that the next start gives the default user the
+// configured password. It is for rows that may be outdated. The other users stay.
+func OverrideStoredPassword(rows map[string]string) {
+	delete(rows, "requirepass")
+	from, users, found := strings.Cut(rows[usersRow], "\x00")
+	if found {
+		noPassword := checksum("")
+		file := from[:max(0, len(from)-len(noPassword))]
+		rows[usersRow] = file + noPassword + "\x00" + users
+	}
+}

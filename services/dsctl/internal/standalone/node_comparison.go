@@ -1,0 +1,196 @@
+package standalone
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/hints"
+	"github.com/distributedstorage/ds/internal/coord/rows"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/ops/config"
+	"github.com/distributedstorage/ds/internal/router/journal"
+	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/sys/hostfs"
+)
+
+// This file compares the journal with the servers' files. In a copy of a running volume, they are from different
+// moments.
+
+const salvageAdvice = "start with --salvage yes (DS_SALVAGE=true) to recover what is readable"
+
+// serverFiles has the open volumes of servers that are not running, by number.
+type serverFiles []replica.Store
+
+// findNewest returns a key's newest head, and the volume that has it.
+func (f serverFiles) findNewest(db kv.DB, key []byte) (newest kv.Head, holder replica.Store) {
+	for _, volume := range f {
+		head, _ := volume.Head(db, key)
+		if head.Newer(newest) {
+			newest, holder = head, volume
+		}
+	}
+	return newest, holder
+}
+
+// readValue returns nil if the record is absent or corrupt.
+func (f serverFiles) readValue(db kv.DB, key []byte) []byte {
+	head, holder := f.findNewest(db, key)
+	if head.Kind != kv.Live {
+		return nil
+	}
+	_, value, _, status := holder.Read(db, key, nil)
+	if status != wire.StatusOK {
+		return nil
+	}
+	return value
+}
+
+// lacksPages reports whether a collection's record names a page that no server has.
+func (f serverFiles) lacksPages(head kv.Head, value []byte) bool {
+	var record command.Record
+	record.Begin(&head, value)
+	id := tree.Of(record.Value)
+	if id == 0 {
+		return false
+	}
+	for queue := tree.Roots(record.Value); len(queue) > 0; queue = queue[1:] {
+		page := f.readValue(kv.Pages, tree.Page{Tree: id, ID: queue[0]}.Key())
+		if len(page) == 0 {
+			return true
+		}
+		children, _ := tree.Children(page)
+		for _, child := range children {
+			queue = append(queue, child.ID)
+		}
+	}
+	return false
+}
+
+// comparison holds the differences between a journal and the servers. Pass all rows to addRow.
+type comparison struct {
+	servers serverFiles
+
+	behind   bool // a server lacks writes that it has acknowledged
+	replaced bool // a server's volume is not the one that the journal knows
+	dangling bool // the journal would replace a collection by one whose pages no server has
+	fenced   bool
+	meta     rows.Meta
+	history  hints.History      // only its adoption is set
+	newer    map[string]kv.Head // hinted collections that are newer than the servers', by row key without the kind
+}
+
+func newComparison(servers serverFiles) *comparison {
+	return &comparison{servers: servers, newer: map[string]kv.Head{}}
+}
+
+func (c *comparison) addRow(key, value []byte) error {
+	switch key[0] {
+	case rows.AppliedRows:
+		c.compareApplied(int(binary.BigEndian.Uint16(key[1:])), value)
+	case rows.EntryRows:
+		row := rows.ReadRow(key, value)
+		stored, _ := c.servers.findNewest(row.DB, row.Key)
+		if row.Hint.Head.Type != kv.TypeString && row.Hint.Head.Newer(stored) {
+			c.newer[string(key[1:])] = row.Hint.Head
+		}
+	case rows.ValueRows:
+		head, found := c.newer[string(key[1:])]
+		c.dangling = c.dangling || found && c.servers.lacksPages(head, value)
+	case rows.MetaKey[0]:
+		c.meta, _ = rows.DecodeMeta(value)
+	case rows.AdoptedKey[0]:
+		c.history.RestoreAdopted(value)
+	case rows.FencedKey[0]:
+		c.fenced = true
+	}
+	return nil
+}
+
+func (c *comparison) compareApplied(server int, row []byte) {
+	if server >= len(c.servers) { // it runs in another process
+		return
+	}
+	id := c.servers[server].Identity().Store
+	sequence, same := bytes.CutPrefix(row, id[:])
+	c.replaced = c.replaced || !same
+	c.behind = c.behind || !same || uint64(c.servers[server].LSN()) < binary.LittleEndian.Uint64(sequence)
+}
+
+// journalAge tells how a journal relates to the one that the servers last saw.
+type journalAge int
+
+const (
+	journalCurrent journalAge = iota
+	journalEarlier            // an earlier state of the router's last run
+	journalUnknown            // another journal, or one that lacks a whole run
+)
+
+func (c *comparison) judgeAge(id journal.Identity) journalAge {
+	adopted, age := c.history.Adopted, journalCurrent
+	if c.fenced {
+		age = journalEarlier
+	}
+	epoch := id.Epoch + adopted.Shift
+	for _, server := range c.servers {
+		seen := server.Identity()
+		switch {
+		case seen.Cluster.IsZero() || seen.Epoch < adopted.Epoch:
+		case !slices.Contains([]kv.ID{id.Journal, adopted.Journal}, seen.Journal) || seen.Epoch > epoch:
+			return journalUnknown
+		case seen.JournalSequence > c.meta.Seq:
+			age = journalEarlier
+		}
+	}
+	return age
+}
+
+// errCompared ends a comparison early.
+var errCompared = errors.New("the result is known")
+
+// checkJournal refuses a journal whose replay would damage collections. Any other difference is left to the
+// router, which reports it.
+func (s *Store) checkJournal(j *journal.Journal) error {
+	c := newComparison(s.files)
+	err := j.Load(func(key, value []byte) error {
+		if key[0] > rows.AppliedRows && !c.behind {
+			return errCompared
+		}
+		return c.addRow(key, value)
+	})
+	if err != nil && !errors.Is(err, errCompared) {
+		return err
+	}
+	if c.dangling && j.Identity().Geometry.Duplication == 0 {
+		return errors.New("the server's files are older than the router's, as in a copy of a running volume: " + salvageAdvice)
+	}
+	return nil
+}
+
+// startRouter starts the router, unless that would drop a part of its journal. An error that damage has caused
+// names the remedy.
+func (s *Store) startRouter(ctx context.Context) error {
+	dir := filepath.Join(s.settings.Data, config.RouterDir)
+	err := journal.CheckLogs(dir)
+	if err == nil {
+		err = s.Start(ctx)
+	}
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	if isSecretDamaged(&s.settings) {
+		return fmt.Errorf("%w; or %s", err, salvageAdvice)
+	}
+	_, damage := journal.Inspect(dir, func(_, _ []byte) error { return nil })
+	if errors.Is(damage, journal.ErrDamaged) && !hostfs.IsFull(err) && exists(dir) {
+		return fmt.Errorf("%w: %s", damage, salvageAdvice)
+	}
+	return err
+}

@@ -1,0 +1,194 @@
+package standalone
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"go.uber.org/zap"
+
+	"github.com/distributedstorage/ds/internal/frontend/respserver"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/ops/config"
+	"github.com/distributedstorage/ds/internal/router/journal"
+	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+	"github.com/distributedstorage/ds/internal/sys/hostfs"
+	"github.com/distributedstorage/ds/internal/sys/lograte"
+	"github.com/distributedstorage/ds/internal/sys/secret"
+)
+
+// salvage implements --salvage. Each server salvages its own files. The journal is then rebuilt in a staging
+// directory, and so are the servers if the dump has more data. See salvage_commit.go for the rest.
+type salvage struct {
+	settings config.Standalone
+	log      *zap.Logger
+	servers  serverFiles
+}
+
+// salvageVolume completes a committed salvage, and then runs a new one if the settings ask for it.
+func salvageVolume(ctx context.Context, settings config.Standalone, log *zap.Logger) error {
+	s := salvage{settings: settings, log: log}
+	if err := s.install(); err != nil {
+		return err
+	}
+	hasStore := exists(s.path(config.RouterDir)) || exists(s.path(serverDir(0)))
+	if !settings.Salvage || !hasStore || exists(s.path(importedDir)) {
+		return nil
+	}
+	err := s.stageAndCommit(ctx)
+	if hostfs.IsFull(err) {
+		err = fmt.Errorf("%w; a salvage needs free space for a second copy of the data", err)
+	}
+	if err != nil {
+		return fmt.Errorf("%s was not salvaged: %w", settings.Data, err)
+	}
+	return s.install()
+}
+
+func (s *salvage) path(names ...string) string {
+	return filepath.Join(s.settings.Data, filepath.Join(names...))
+}
+
+func (s *salvage) stageAndCommit(ctx context.Context) error {
+	if err := os.MkdirAll(s.path(config.RouterDir), 0o755); err != nil {
+		return err
+	}
+	lock, err := hostfs.FS.Lock(s.path(config.RouterDir, "LOCK"))
+	if err != nil {
+		return fmt.Errorf("it can't be locked: %w; stop the store that uses it", err)
+	}
+	defer lock.Close()
+	if err := os.RemoveAll(s.path(salvagingDir)); err != nil {
+		return err
+	}
+	defer os.RemoveAll(s.path(salvagingDir))
+	defer s.closeServers()
+	if err := s.salvageServers(); err != nil {
+		return err
+	}
+	if isSecretDamaged(&s.settings) {
+		s.settings.SecretFile = s.stagedPath(filepath.Base(s.settings.SecretFile))
+		if _, err := secret.LoadOrCreate(s.settings.SecretFile); err != nil {
+			return err
+		}
+	}
+	c := newComparison(s.servers)
+	id, err := journal.Inspect(s.path(config.RouterDir), c.addRow)
+	if err != nil && !errors.Is(err, journal.ErrDamaged) {
+		return err
+	}
+	if err != nil || c.judgeAge(id) != journalCurrent || s.lostRecords(c, id) {
+		s.log.Warn("salvaging the volume; clients can connect afterwards", zap.Error(err))
+		if err := s.stageNodes(ctx); err != nil {
+			return err
+		}
+	}
+	return s.commit()
+}
+
+// isSecretDamaged reports whether the secret that the store has generated for itself is unusable.
+func isSecretDamaged(s *config.Standalone) bool {
+	_, err := secret.Shared(s.SecretFile)
+	isOwn := s.SecretFile == filepath.Join(s.Data, "secret")
+	return isOwn && err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission)
+}
+
+// salvageServers salvages and opens the servers' volumes.
+func (s *salvage) salvageServers() error {
+	count := countServerDirs(&s.settings)
+	options := valuelog.Options{Memory: serverMemory(&s.settings, count), CacheBytes: -1, Logf: lograte.Printf(s.log)}
+	for n := range count {
+		result, err := valuelog.Salvage(s.path(serverDir(n)), options)
+		if err != nil {
+			return err
+		}
+		if result.Aside != "" {
+			s.log.Warn(result.String(), zap.Int("server", n))
+		}
+		volume, err := valuelog.Open(s.path(serverDir(n)), options)
+		if err != nil {
+			return err
+		}
+		s.servers = append(s.servers, volume)
+	}
+	return nil
+}
+
+func (s *salvage) closeServers() {
+	for _, volume := range s.servers {
+		_ = volume.Close() // no record was written
+	}
+	s.servers = nil
+}
+
+// hasGaps reports whether a server has lost other writes than its latest. See valuelog.Salvage.
+func (s *salvage) hasGaps() bool {
+	return slices.ContainsFunc(s.servers, func(volume replica.Store) bool {
+		return volume.LSN() == 0 && !volume.Identity().Cluster.IsZero()
+	})
+}
+
+// lostRecords reports whether records are gone that had no other replica.
+func (s *salvage) lostRecords(c *comparison, id journal.Identity) bool {
+	return id.Geometry.Duplication == 0 && (c.behind || s.hasGaps())
+}
+
+var errPasswordUnknown = errors.New("a part of the router's journal is unreadable, and may have held a password that " +
+	"CONFIG SET or ACL SETUSER had set: add --requirepass (DS_REQUIREPASS) for this start, and then check ACL LIST")
+
+// stageNodes writes the directories that replace the damaged ones.
+func (s *salvage) stageNodes(ctx context.Context) error {
+	staged := s.stagedPath(config.RouterDir)
+	var geometry placement.Geometry
+	for _, volume := range s.servers {
+		geometry = cmp.Or(geometry, volume.Identity().Geometry)
+	}
+	whole, err := journal.Salvage(s.path(config.RouterDir), staged, cmp.Or(geometry, s.settings.Core.Geometry))
+	if err != nil {
+		return err
+	}
+	c := newComparison(s.servers)
+	id, err := journal.Inspect(staged, c.addRow)
+	if err != nil {
+		return err
+	}
+	age := c.judgeAge(id)
+	loss := readPendingLoss(&s.settings)
+	switch {
+	case !whole || age == journalUnknown:
+		loss = "A part of the router's journal was unreadable: the last transactions may be incomplete, and users, settings " +
+			"and functions may be missing or outdated."
+		if s.settings.Password == "" {
+			return errPasswordUnknown
+		}
+		if err := journal.EditSettings(staged, respserver.OverrideStoredPassword); err != nil {
+			return err
+		}
+	case s.lostRecords(c, id):
+		loss = "The server's files lacked acknowledged writes, because they were damaged, or copied while the store ran."
+	case age == journalEarlier:
+		loss = "The router's journal was older than the server's files, as in a copy of a running volume: the last " +
+			"transactions may be incomplete, and users, settings and functions may be outdated."
+	}
+	serversAreEmpty := geometry == placement.Geometry{}
+	needsComparison := id.Geometry.Duplication == 0 && (s.hasGaps() || c.replaced || serversAreEmpty)
+	if needsComparison && s.prefersDump(ctx) {
+		return s.stageDump(ctx, id.Geometry)
+	}
+	s.log.Warn("salvaged the volume from the store's own files", zap.String("loss", cmp.Or(loss, "none")))
+	if loss == "" {
+		return nil
+	}
+	if c.dangling { // all of them, so that no half of a transaction remains
+		if err := journal.DropHints(staged); err != nil {
+			return err
+		}
+	}
+	return s.stageLoss(loss + " The volume was salvaged from the store's own files.")
+}

@@ -1,0 +1,113 @@
+package standalone
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"go.uber.org/zap"
+
+	"github.com/distributedstorage/ds/internal/datatools/transfer"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/ops/config"
+	"github.com/distributedstorage/ds/internal/router/journal"
+)
+
+// dumpComparison compares the dump with servers that have lost records.
+type dumpComparison struct {
+	dumped  int64 // keys of the dump that have not expired
+	absent  int64 // of those, the keys of which the servers have no record
+	damaged int64 // and the collections that lack pages on the servers
+	stored  int64 // keys of the servers
+}
+
+// favorsDump reports whether the dump's age is the lesser loss. It is not if the store has outgrown the dump.
+func (c dumpComparison) favorsDump() bool {
+	const toleratedPercent = 1
+	lostMuch := c.damaged > 0 || 100*c.absent > toleratedPercent*c.dumped
+	return lostMuch && 2*c.dumped >= c.stored
+}
+
+func (s *salvage) prefersDump(ctx context.Context) bool {
+	c, err := s.compareDump(ctx)
+	if err != nil {
+		s.log.Warn("the salvage can't use the dump", zap.Error(err))
+		return false
+	}
+	s.log.Warn("compared the store's files with the dump", zap.Int64("keys", c.stored), zap.Int64("keys_in_dump", c.dumped),
+		zap.Int64("only_in_dump", c.absent), zap.Int64("damaged_collections", c.damaged))
+	return c.favorsDump()
+}
+
+// compareDump reads the whole dump, and so verifies it.
+func (s *salvage) compareDump(ctx context.Context) (c dumpComparison, _ error) {
+	file, err := transfer.OpenFile(ctx, s.path(s.settings.Redis.Dump), transfer.Filter{})
+	if err != nil {
+		return c, err
+	}
+	defer file.Close()
+	records, err := file.Open(ctx)
+	if err != nil {
+		return c, err
+	}
+	for _, volume := range s.servers {
+		for _, space := range volume.Keyspace(nil) {
+			if !space.DB.Hidden() {
+				c.stored += int64(space.Keys)
+			}
+		}
+	}
+	var layout placement.Layout
+	layout.Decode(s.servers[0].Layout()) // there is none before the first SWAPDB
+	now := time.Now().UnixMilli()
+	for {
+		record, err := records.Next()
+		if errors.Is(err, io.EOF) {
+			return c, nil
+		}
+		if err != nil {
+			return c, err
+		}
+		if record.Expiry == 0 || record.Expiry > now {
+			c.addKey(s.servers, layout.Databases.At(kv.DB(record.DB)), record.Key)
+		}
+	}
+}
+
+func (c *dumpComparison) addKey(servers serverFiles, db kv.DB, key []byte) {
+	c.dumped++
+	head, _ := servers.findNewest(db, key)
+	if !head.Exists() {
+		c.absent++
+	} else if head.Type != kv.TypeString && servers.lacksPages(head, servers.readValue(db, key)) {
+		c.damaged++
+	}
+}
+
+// stageDump replaces the staged journal by a new store with the dump's keys, and that journal's users and code.
+func (s *salvage) stageDump(ctx context.Context, geometry placement.Geometry) error {
+	settings, path := s.settings, s.path(s.settings.Redis.Dump)
+	settings.Core.Geometry.Servers, settings.Core.Geometry.Duplication = uint16(len(s.servers)), geometry.Duplication
+	s.closeServers() // the new store needs their memory
+	loaded, staged := s.stagedPath("loaded"), s.stagedPath(config.RouterDir)
+	if err := loadPrivately(ctx, settings, source{name: path}, loaded, s.log); err != nil {
+		return fmt.Errorf("%w; to salvage without %s, move that file away", err, path)
+	}
+	if err := journal.CopySettingsAndCode(staged, filepath.Join(loaded, config.RouterDir)); err != nil {
+		return err
+	}
+	if err := os.RemoveAll(staged); err != nil {
+		return err
+	}
+	if err := moveEntries(loaded, s.stagedPath()); err != nil {
+		return err
+	}
+	taken := parseDumpTime(readDumpHeader(path)).UTC().Format(time.RFC3339)
+	s.log.Warn("salvaged the volume from its dump", zap.String("file", path), zap.String("taken", taken))
+	return s.stageLoss("The volume was salvaged from its dump of " + taken + ", so later writes are lost.")
+}

@@ -50,6 +50,7 @@ type cli struct {
 	Converged convergedCmd `cmd:"" help:"Check whether all replicas are in sync. Exit status: 0 yes, 1 no, 2 error."`
 	MayStop   mayStopCmd   `cmd:"" help:"Check whether a server or router can be stopped without affecting clients. Exit status: 0 yes, 1 no, 2 error."`
 	Resize    resizeCmd    `cmd:"" help:"Change the number of servers or replicas online, or show the progress of rebalancing."`
+	Loss      lossCmd      `cmd:"" help:"Show or acknowledge a known loss of data. Exit status: 0 none remains, 1 a loss awaits acknowledgement."`
 	Scrub     scrubCmd     `cmd:"" help:"Verify all values on the servers' disks now, and repair corrupt ones. Exit status: 0 all are intact, 1 some are corrupt or the pass did not complete, 2 error."`
 	Damaged   damagedCmd   `cmd:"" help:"List the collections that have lost pages with all replicas, or save what is left of them. Exit status: 0 none is damaged or all were salvaged, 1 some are damaged, 2 error."`
 	Keys      keysCmd      `cmd:"" help:"List the keys of a database that are currently readable."`

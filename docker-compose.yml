@@ -146,17 +146,17 @@ services:
 
   server-0:
     <<: *server
-    environment: ["DS_ROUTER=router:7400", DS_NUMBER=0, DS_LOG, DS_LOG_LEVEL, DS_MAX_MEMORY, DS_MEMORY_LIMIT, DS_TLS_LINKS]
+    environment: ["DS_ROUTER=router:7400", DS_NUMBER=0, DS_LOG, DS_LOG_LEVEL, DS_MAX_MEMORY, DS_MEMORY_LIMIT, DS_SALVAGE, DS_TLS_LINKS]
     volumes: ["server-0:/data", "secret:/secret:ro"]
 
   server-1:
     <<: *server
-    environment: ["DS_ROUTER=router:7400", DS_NUMBER=1, DS_LOG, DS_LOG_LEVEL, DS_MAX_MEMORY, DS_MEMORY_LIMIT, DS_TLS_LINKS]
+    environment: ["DS_ROUTER=router:7400", DS_NUMBER=1, DS_LOG, DS_LOG_LEVEL, DS_MAX_MEMORY, DS_MEMORY_LIMIT, DS_SALVAGE, DS_TLS_LINKS]
     volumes: ["server-1:/data", "secret:/secret:ro"]
 
   server-2:
     <<: *server
-    environment: ["DS_ROUTER=router:7400", DS_NUMBER=2, DS_LOG, DS_LOG_LEVEL, DS_MAX_MEMORY, DS_MEMORY_LIMIT, DS_TLS_LINKS]
+    environment: ["DS_ROUTER=router:7400", DS_NUMBER=2, DS_LOG, DS_LOG_LEVEL, DS_MAX_MEMORY, DS_MEMORY_LIMIT, DS_SALVAGE, DS_TLS_LINKS]
     volumes: ["server-2:/data", "secret:/secret:ro"]
 
 volumes:

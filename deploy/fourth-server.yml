@@ -5,12 +5,11 @@
 # To remove the server, run `deploy/dsctl resize 3 --wait` before you stop it.
 #
 # Once COMPOSE_FILE is set, Compose ignores docker-compose.override.yml, where stores of release 0.3.0 have their
-# password. A Compose file cannot test whether that file exists, so the routers look for it in DS_COMPOSE_DIR.
+# password. A Compose file cannot test whether that file exists, so the routers look for it.
 # See "Override files" in docs/installation.md.
 services:
   router:
-    environment: {DS_COMPOSE_DIR: /compose, DS_OVERRIDE_CHECKED: "${DS_OVERRIDE_CHECKED:-}"}
-    volumes: [".:/compose:ro"]
+    extends: {file: "deploy/override/checked/${DS_OVERRIDE_CHECKED:-.}/../routers.yml", service: router}
   server-3:
     extends: {file: docker-compose.yml, service: server-0}
     # The list serves one router or three: a server skips the names that do not resolve.

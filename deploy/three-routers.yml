@@ -5,7 +5,7 @@
 # converted in place and keeps its data.
 #
 # Once COMPOSE_FILE is set, Compose ignores docker-compose.override.yml, where stores of release 0.3.0 have their
-# password. A Compose file cannot test whether that file exists, so the routers look for it in DS_COMPOSE_DIR.
+# password. A Compose file cannot test whether that file exists, so the routers look for it.
 # See "Override files" in docs/installation.md.
 x-router: &router
   image: ds-router:local
@@ -30,8 +30,6 @@ x-router: &router
 x-settings: &settings
   DS_ROUTERS: "router:7500,router-1:7500,router-2:7500"
   DS_PASSWORD_MARKER: "${DS_PASSWORD_MARKER-/private/had-password}"
-  DS_COMPOSE_DIR: /compose
-  DS_OVERRIDE_CHECKED: "${DS_OVERRIDE_CHECKED:-}"
   # The same settings as in docker-compose.yml, because any router can become the leader.
   DS_ACLLOG_MAX_LEN:
   DS_ACL_PUBSUB_DEFAULT:
@@ -132,21 +130,21 @@ services:
   router:
     networks: {default: {aliases: [redis]}}
     environment: {<<: *settings, DS_MEMBER: "0"}
-    volumes: [".:/compose:ro"]
+    extends: {file: "deploy/override/checked/${DS_OVERRIDE_CHECKED:-.}/../routers.yml", service: router}
   router-1:
     <<: *router
     environment: {<<: *settings, DS_MEMBER: "1"}
     ports:
       - "${DS_BIND:-127.0.0.1}:${DS_PORT_1:-6380}:6379"
-    extends: {file: "deploy/ports/tls/${DS_TLS_PORT:-.}/../ports.yml", service: router-1} # ops, TLS and Sentinel ports
-    volumes: ["router-1:/data", "secret:/secret", "private:/private", "${DS_ARCHIVE_VOLUME:-archive}:/archive", *password-file, ".:/compose:ro"]
+    extends: {file: "deploy/override/checked/${DS_OVERRIDE_CHECKED:-.}/../routers.yml", service: router-1} # and its other ports
+    volumes: ["router-1:/data", "secret:/secret", "private:/private", "${DS_ARCHIVE_VOLUME:-archive}:/archive", *password-file]
   router-2:
     <<: *router
     environment: {<<: *settings, DS_MEMBER: "2"}
     ports:
       - "${DS_BIND:-127.0.0.1}:${DS_PORT_2:-6381}:6379"
-    extends: {file: "deploy/ports/tls/${DS_TLS_PORT:-.}/../ports.yml", service: router-2} # ops, TLS and Sentinel ports
-    volumes: ["router-2:/data", "secret:/secret", "private:/private", "${DS_ARCHIVE_VOLUME:-archive}:/archive", *password-file, ".:/compose:ro"]
+    extends: {file: "deploy/override/checked/${DS_OVERRIDE_CHECKED:-.}/../routers.yml", service: router-2} # and its other ports
+    volumes: ["router-2:/data", "secret:/secret", "private:/private", "${DS_ARCHIVE_VOLUME:-archive}:/archive", *password-file]
   server-0: *server
   server-1: *server
   server-2: *server

@@ -77,6 +77,19 @@ func TestPlainComposeWithoutPassword(t *testing.T) {
 	require.ErrorContains(t, err, "the project has docker-compose.override.yml")
 }
 
+// Compose recreates a container whose hash has changed.
+func TestFourthServerLeavesTheRouterRunning(t *testing.T) {
+	parallelDockerTest(t)
+	s, err := testbed.NewContainers(t.Context(), "..", "ds-e2e")
+	require.NoError(t, err)
+	before, err := s.Compose(t.Context(), "config", "--hash", "router")
+	require.NoError(t, err)
+	s.Add("deploy/fourth-server.yml")
+	after, err := s.Compose(t.Context(), "config", "--hash", "router")
+	require.NoError(t, err)
+	require.Equal(t, after, before)
+}
+
 // TestPublishedPorts checks that every router publishes its client and ops ports, and a TLS port only with
 // TLS.
 func TestPublishedPorts(t *testing.T) {

@@ -13,7 +13,7 @@ var overrideFiles = []string{"compose.override.yml", "compose.override.yaml", "d
 // The password marker does not cover a new store, or one of release 0.3.0.
 func (r *Router) checkComposeOverride(f *validator) {
 	dir := f.text["compose-dir"]
-	if dir == "" || f.text["override-checked"] != "" || len(f.invalid) > 0 {
+	if dir == "" || len(f.invalid) > 0 {
 		return
 	}
 	users, err := r.LoadUsers(r.Password)

@@ -21,6 +21,5 @@ func TestOverrideFileStopsOnlyARouterWithoutPassword(t *testing.T) {
 		require.NoError(t, os.Symlink("elsewhere", filepath.Join(dir, name)))
 		require.ErrorContains(t, start(), "the project has "+name)
 		require.NoError(t, start("--requirepass=word"))
-		require.NoError(t, start("--override-checked=yes"))
 	}
 }

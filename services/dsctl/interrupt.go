@@ -64,6 +64,8 @@ func cancelOnHangup(ctx context.Context) context.Context {
 	if os.Getenv("DS_STOP_WITH_STDIN") == "" {
 		return ctx
 	}
+	// Such a dsctl shares the container of a router. If memory runs out, Linux should kill it and not the router.
+	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0)
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		defer cancel()

@@ -1,7 +1,12 @@
 package transfer
 
+import "runtime/debug"
+
 // The estimated memory that a store needs for a write in progress, beside its data.
 const bytesPerKey, bytesPerMember = 1 << 10, 256
+
+// A value of more than hugeWindows is allocated faster than the garbage of the previous one is collected.
+const hugeWindows = 4
 
 // limitToWindow returns n, or fewer if n items of this size exceed Options.WindowBytes.
 func (o Options) limitToWindow(n, itemBytes int) int {
@@ -18,7 +23,11 @@ func (r *restoration) awaitWindow(l loader, bytes int) error {
 		return nil
 	}
 	r.inFlight = bytesPerKey + bytes
-	return l.drain()
+	err := l.drain()
+	if bytes > hugeWindows*r.WindowBytes {
+		debug.FreeOSMemory()
+	}
+	return err
 }
 
 // measureCommands estimates the memory that a store needs to run commands.

@@ -1,13 +1,23 @@
 package standalone
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"runtime/debug"
+	"slices"
+	"strings"
 	"time"
 
 	"go.uber.org/zap"
 
+	"github.com/distributedstorage/ds/internal/coord/status"
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/router"
 )
@@ -17,18 +27,67 @@ import (
 // entries which the replayed commands deliver count as idle for that long.
 const replayClockLag = 20 * 365 * 24 * time.Hour
 
-// loadPrivately creates a store in dir. That has the sizes of the real one, but none of its ports, users,
-// renamed commands or eviction.
+// loadPrivately creates a store with the source's data in dir. If the keys do not fit, a cache leaves some out.
+// The store's own eviction can't do that: later commands would rebuild a part of an evicted value.
 func loadPrivately(ctx context.Context, real config.Standalone, from source, dir string, log *zap.Logger) error {
 	log.Warn("importing the data of a Redis; clients can connect afterwards")
-	private := config.Standalone{Router: config.DefaultRouter(), Memory: real.Memory}
-	private.Core, private.MaxKey, private.RequestBytes = real.Core, real.MaxKey, real.RequestBytes
-	private.Clients, private.Servers, private.SecretFile = "127.0.0.1:0", "127.0.0.1:0", real.SecretFile
-	private.Data, private.Password = dir, rand.Text()
 	wall := time.Now
 	if from.appendOnly != nil {
 		wall = func() time.Time { return time.Now().Add(-replayClockLag) }
 	}
+	policy := wire.NoEviction
+	if real.Limit.Bytes > 0 {
+		policy = real.Limit.Policy
+	}
+	found := newSurvey(policy, wall().UnixMilli())
+	if err := found.readSource(ctx, from); err != nil {
+		return cmp.Or(loadKeys(ctx, real, from, dir, wall, nil, log), err) // which describes the damage better
+	}
+	memory, geometry := memoryPlan(real.Memory), real.Core.Geometry
+	need := importNeed{geometry: geometry, keyBytes: found.peakBytes, valueBytes: found.largestBytes}
+	if !need.valueFits(memory) {
+		return need.refuse(memory, fmt.Sprintf("the key %.60q has a value of %d bytes", found.largestKey, found.largestBytes))
+	}
+	load := func(omits func([]byte) bool) error {
+		defer debug.FreeOSMemory() // for the next store
+		if err := loadKeys(ctx, real, from, dir, wall, omits, log); err != nil {
+			return err
+		}
+		return need.markManyKeys(dir, memory)
+	}
+	// Commands may delete keys in ways that the survey does not see, so only a dump is refused without a try.
+	capacity := measureCapacity(memory.importBytes(), geometry)
+	if from.appendOnly != nil || need.keyBytes <= capacity+capacity/surveyError {
+		if err := load(nil); !errors.Is(err, errKeyMemory) {
+			return err
+		}
+	}
+	if found.policy != wire.NoEviction && found.measurePinned() < capacity {
+		log.Warn("the keys do not fit into the memory limit, so some are evicted at random", zap.Stringer("policy", policy))
+		room := measureCapacity(memory.maxKeyBytes(), geometry)
+		for _, bytes := range []int64{room * 3 / 4, room / 4} {
+			if err := os.RemoveAll(dir); err != nil {
+				return err
+			}
+			if err := load(found.chooseEvicted(bytes)); !errors.Is(err, errKeyMemory) {
+				return err
+			}
+		}
+	}
+	need.keyBytes = max(need.keyBytes, capacity)
+	return need.refuse(memory, fmt.Sprintf("its keys take about %d MiB", need.keyBytes>>20))
+}
+
+var errKeyMemory = errors.New("the memory for keys is full")
+
+// loadKeys is one attempt to load the source. Its store has the sizes of the real one, but none of its ports, users,
+// renamed commands or eviction.
+func loadKeys(ctx context.Context, real config.Standalone, from source, dir string, wall func() time.Time,
+	omits func([]byte) bool, log *zap.Logger) error {
+	private := config.Standalone{Router: config.DefaultRouter(), Memory: real.Memory}
+	private.Core, private.MaxKey, private.RequestBytes = real.Core, real.MaxKey, real.RequestBytes
+	private.Clients, private.Servers, private.SecretFile = "127.0.0.1:0", "127.0.0.1:0", real.SecretFile
+	private.Data, private.Password = dir, rand.Text()
 	s := newStore(private, router.Config{Wall: wall, Log: log.WithOptions(zap.IncreaseLevel(zap.ErrorLevel))})
 	defer s.stopNodes()
 	if err := s.startNodes(ctx); err != nil {
@@ -42,6 +101,31 @@ func loadPrivately(ctx context.Context, real config.Standalone, from source, dir
 			log.Info("importing the keys, and then any commands", zap.Int64("done", done))
 		}
 	}}
+	o.WindowBytes, o.Omits = memoryPlan(real.Memory).windowBytes(), omits
+	err := sendSource(ctx, to, from, o, log)
+	refusal, _ := errors.AsType[respclient.Refusal](err)
+	if strings.HasPrefix(string(refusal), "OOM") && s.lacksKeyMemory(ctx) {
+		return errKeyMemory
+	}
+	return err
+}
+
+// lacksKeyMemory reports whether a server's memory for keys is full. It waits for the heartbeat that shows that.
+func (s *Store) lacksKeyMemory(ctx context.Context) bool {
+	const fullPermille, wait = 950, 3 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	for ctx.Err() == nil {
+		list, _ := s.Servers(ctx)
+		if slices.ContainsFunc(list, func(s status.ServerStatus) bool { return s.Memory >= fullPermille }) {
+			return true
+		}
+		time.Sleep(pollInterval)
+	}
+	return false
+}
+
+func sendSource(ctx context.Context, to transfer.Address, from source, o transfer.Options, log *zap.Logger) error {
 	if from.appendOnly != nil {
 		commands, err := transfer.Replay(ctx, to, from.appendOnly, o)
 		if err == nil {

@@ -24,11 +24,7 @@ import (
 	"github.com/distributedstorage/ds/internal/server"
 )
 
-const (
-	// minServerMemory is the least --memory-limit of a server.
-	minServerMemory = 32 << 20
-	pollInterval    = 5 * time.Millisecond
-)
+const pollInterval = 5 * time.Millisecond
 
 func serverDir(n int) string { return fmt.Sprint("server-", n) }
 
@@ -46,6 +42,7 @@ type Store struct {
 
 // Run serves until ctx ends or a node fails. It calls started once clients can connect.
 func Run(ctx context.Context, settings config.Standalone, log *zap.Logger, started func(context.Context, *Store) error) error {
+	go memoryPlan(settings.Memory).followLiveHeap(ctx)
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	ctx, stop := context.WithCancelCause(ctx)
@@ -121,15 +118,16 @@ func countServerDirs(s *config.Standalone) int {
 
 // serverMemory returns the memory limit of each of count servers.
 func serverMemory(s *config.Standalone, count int) int64 {
-	return max(s.Memory/2/int64(count), minServerMemory)
+	return max(2*chooseKeyBytes(s)/int64(count), minServerMemory)
 }
 
 // startNodes opens the servers' directories before the router's ports, so that no PING succeeds while keys
 // are being loaded. The caller must call stopNodes, also after an error.
 func (s *Store) startNodes(ctx context.Context) error {
 	count, address := countServerDirs(&s.settings), "127.0.0.1:0"
+	cacheBytes := memoryPlan(s.settings.Memory).cacheBytes(count)
 	for n := range count {
-		node := server.New(server.Config{Log: s.log, Server: config.Server{
+		node := server.New(server.Config{Log: s.log, CacheBytes: cacheBytes, Server: config.Server{
 			Number: placement.Server(n), Data: filepath.Join(s.settings.Data, serverDir(n)),
 			SecretFile: s.settings.SecretFile, Memory: serverMemory(&s.settings, count),
 		}})

@@ -82,7 +82,12 @@ func (d *devCmd) Run(s *session) error {
 func serveStandalone(ctx context.Context, settings config.Standalone, started func(context.Context, *standalone.Store) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	_, _ = memlimit.Set(memlimit.WithRatio(0.55)) // the servers' value caches, up to a third, are outside the heap
+	processMemory := func() (uint64, error) {
+		limit, err := memlimit.FromCgroup()
+		return min(limit, uint64(settings.Memory)), err
+	}
+	// The servers' value caches, up to a third, are outside the heap.
+	_, _ = memlimit.Set(memlimit.WithProvider(processMemory), memlimit.WithRatio(0.55))
 	go idlegc.Run(ctx)
 	log := settings.Logging.Logger()
 	defer log.Sync()

@@ -80,7 +80,7 @@ func budget[T integer](to *T, low, high, part, autoHigh int64) value {
 		if text == auto {
 			memory := memoryLimit()
 			if flag != "max-value" { // clients get the same limit wherever the servers run
-				memory -= f.reserved
+				memory = f.budgetMemory()
 			}
 			text = size.Format(min(max(memory/part, low), autoHigh))
 		}

@@ -3,6 +3,7 @@ package config
 import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 
+	"github.com/distributedstorage/ds/internal/sys/hostfs"
 	"github.com/distributedstorage/ds/internal/sys/size"
 )
 
@@ -20,6 +21,14 @@ var memoryLimit = func() int64 {
 	}
 	return int64(limit)
 }
+
+// processMemory returns the bytes of the memory limit that a data directory on a tmpfs leaves to the process.
+func (f *validator) processMemory() int64 {
+	return memoryLimit() - hostfs.MemoryForFiles(f.text["data"])
+}
+
+// budgetMemory returns the bytes from which the automatic budgets are derived.
+func (f *validator) budgetMemory() int64 { return f.processMemory() - f.reserved }
 
 // Split divides the memory budget for large values, in bytes: half for received requests, half for values
 // read for replies and repairs. Each half admits one value that exceeds it, if that value is alone.
@@ -66,7 +75,7 @@ func (r *Router) resolveBudgets(f *validator) {
 	}
 	r.RequestBytes, c.LargeBytes = Split(max(r.largeBudget, c.MaxValue))
 	if f.text["transaction-budget"] == auto {
-		if memoryLimit()-f.reserved < smallMemory {
+		if f.budgetMemory() < smallMemory {
 			c.TxnBytes -= c.TxnBytes / 4
 		}
 		c.TxnBytes = max(c.TxnBytes, r.Script.Bytes)

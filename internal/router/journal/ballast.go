@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -18,6 +19,9 @@ import (
 type ballastFS struct {
 	vfs.FS
 	name string
+
+	memTable, maxSize int64        // bytes of a full memtable, and of the largest ballast; 0 = no ballast
+	covered, wanted   atomic.Int64 // memtable bytes for which target suffices, and should: see ballast_growth.go
 
 	mu              sync.Mutex
 	created         bool  // the ballast file has been created
@@ -57,8 +61,8 @@ func newBallastFS(fs vfs.FS, dir string, memTable uint64) (*ballastFS, uint64) {
 	if _, ok := fs.(truncater); !ok {
 		return r, memTable
 	}
-	r.target = min(ballastTables*int64(memTable)+probeBytes, int64(u.TotalBytes/8))
-	r.compactionQuota = r.target * spareTables / ballastTables
+	r.memTable, r.maxSize = int64(memTable), int64(u.TotalBytes/8)
+	r.coverLocked(r.memTable)
 	if info, err := fs.Stat(r.name); err == nil {
 		r.created, r.size = true, info.Size()
 	}
@@ -90,6 +94,7 @@ func (r *ballastFS) refill() (free int64) {
 		return 0
 	}
 	free = int64(u.AvailBytes)
+	free -= r.raiseTargetLocked(free)
 	if missing := min(r.target-r.size, free); missing > 0 && (r.created || free/3 >= r.target) {
 		free -= r.growLocked(missing)
 	}

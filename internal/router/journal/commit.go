@@ -137,6 +137,9 @@ func (j *Journal) writeBatch(batch *pebble.Batch, durability *pebble.WriteOption
 	if j.propose != nil {
 		return j.propose(batch.Repr())
 	}
+	if err := j.coverBatch(int64(batch.Len())); err != nil {
+		return err
+	}
 	return j.db.Apply(batch, durability)
 }
 

@@ -41,6 +41,7 @@ type Journal struct {
 	failed      chan struct{}                 // closed when mu.failure is set
 	syncStart   atomic.Pointer[time.Time]     // start of the running sync; nil if none
 	times       atomic.Pointer[rows.RowClock] // times found in replicated rows; nil if none arrived
+	earlyFlush  earlyFlush                    // owned by the committer
 	compacting  atomic.Bool
 	collections atomic.Bool     // see HasCollections
 	background  sync.WaitGroup  // must finish before Pebble is closed

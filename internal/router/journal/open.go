@@ -23,6 +23,8 @@ type Options struct {
 	Alone    bool               // leave the raft group, if the volume belongs to one
 	Adopt    bool               // with Alone: leave even if another router was leader later
 	MemTable int64              // size of each of the two memtables in bytes; 0 = 16 MiB
+
+	GrowBallast bool // reserve disk space as the writes need it; not with Group
 }
 
 const (

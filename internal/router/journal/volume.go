@@ -38,6 +38,9 @@ func lockVolume(dir string, o Options) (*volume, error) {
 		return nil, fmt.Errorf("journal %s can't be locked: %w; if another router uses it, stop that one, otherwise give --data a directory that this user can write to", dir, err)
 	}
 	v.ballast, v.memTable = newBallastFS(v.fs, dir, v.memTable)
+	if o.GrowBallast {
+		v.ballast.startSmall()
+	}
 	v.fs = blocksum.FS(v.ballast)
 	return v, nil
 }

@@ -79,7 +79,7 @@ func IsFull(err error) bool {
 // one.
 var errNoSize = errors.New("the file system does not report its size")
 
-// GetDiskUsage implements vfs.FS.
+// GetDiskUsage implements vfs.FS. A tmpfs is no larger than MemoryForFiles.
 func (s fileSystem) GetDiskUsage(path string) (u vfs.DiskUsage, err error) {
 	err = retryEINTR(func() (err error) {
 		u, err = s.FS.GetDiskUsage(path)
@@ -87,6 +87,10 @@ func (s fileSystem) GetDiskUsage(path string) (u vfs.DiskUsage, err error) {
 	})
 	if err == nil && u.TotalBytes == 0 {
 		err = errNoSize
+	}
+	share := uint64(MemoryForFiles(path))
+	if err == nil && share > 0 && share < u.TotalBytes {
+		u = limitUsage(u, share, readChargedBytes())
 	}
 	return u, err
 }

@@ -1,0 +1,65 @@
+package hostfs
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"os"
+	"sync"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// The files of a tmpfs count toward the container's memory limit, whatever size the tmpfs reports. At that
+// limit the kernel kills the process instead of failing a write. So the files get a fixed share of the memory,
+// which FS reports as the size of the disk.
+
+// minProcessMemory is the bytes that the files leave to the process, unless they would get less than a quarter.
+const minProcessMemory = 40 << 20
+
+// containerMemory returns the cgroup's memory limit in bytes, or 0 if there is none.
+var containerMemory = sync.OnceValue(func() uint64 {
+	limit, err := memlimit.FromCgroup()
+	if err != nil {
+		return 0
+	}
+	return limit
+})
+
+// MemoryForFiles returns the bytes of the container's memory that files in dir may take. It is 0 unless dir
+// is, or would be created, on a tmpfs in a container with a memory limit.
+func MemoryForFiles(dir string) int64 {
+	memory := int64(containerMemory())
+	if memory == 0 || dir == "" {
+		return 0
+	}
+	return shareMemory(memory, tmpfsSize(dir))
+}
+
+// shareMemory returns the part of memory that is for a tmpfs of the given size.
+func shareMemory(memory, size int64) int64 {
+	return min(size, memory/2, max(memory/4, memory-minProcessMemory))
+}
+
+// limitUsage shrinks a tmpfs to share bytes. charged is the container's part of all tmpfs files: those of other
+// containers take none of its memory.
+func limitUsage(u vfs.DiskUsage, share, charged uint64) vfs.DiskUsage {
+	free := min(u.AvailBytes, share-min(share, u.UsedBytes, charged))
+	return vfs.DiskUsage{TotalBytes: share, AvailBytes: free, UsedBytes: share - free}
+}
+
+// readChargedBytes returns the size of the cgroup's tmpfs files, or math.MaxUint64 if it is unknown.
+func readChargedBytes() (charged uint64) {
+	for _, source := range [...]struct{ file, field string }{
+		{"/sys/fs/cgroup/memory.stat", "\nshmem "},
+		{"/sys/fs/cgroup/memory/memory.stat", "\ntotal_shmem "},
+	} {
+		stats, _ := os.ReadFile(source.file) // each exists in one version of cgroups
+		_, rest, _ := bytes.Cut(stats, []byte(source.field))
+		if _, err := fmt.Sscan(string(rest), &charged); err == nil {
+			return charged
+		}
+	}
+	return math.MaxUint64
+}

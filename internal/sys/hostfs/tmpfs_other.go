@@ -1,0 +1,5 @@
+//go:build !linux
+
+package hostfs
+
+func tmpfsSize(string) int64 { return 0 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/distributedstorage/ds/client"
 	"github.com/distributedstorage/ds/internal/coord/status"
@@ -27,7 +28,7 @@ func (c *lossCmd) Run(s *session) error {
 	if err != nil {
 		return unwrapRefusal(err)
 	}
-	text := health.DescribeLoss(status.Loss{Count: uint64(loss.Count), At: loss.At, Cause: loss.Cause})
+	text := health.DescribeLoss(status.Loss{Count: uint64(loss.Count), At: loss.At, Cause: loss.Cause}, time.Now().UnixMilli())
 	switch {
 	case loss.Count == 0:
 		text = "no loss awaits acknowledgement"

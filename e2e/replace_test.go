@@ -53,7 +53,7 @@ func TestReplaceRedisImage(t *testing.T) {
 		t.Errorf("after the move: %v", got)
 	}
 
-	r.shell("docker exec " + r.container("directory") + " redis-cli -a secret save")
+	r.shell("docker stop " + r.container("directory")) // this writes the dump
 	r.shell("docker cp " + r.container("directory") + ":/data/dump.rdb .")
 	require.Equal(t, r.shell("redis-cli -s "+difftest.StartRedis(t, "--dir", r.dir)+" get key"), "directory")
 	r.shell("docker run --rm -v " + r.Project + "_archive:/archive ds:local dsctl export /archive --rdb - > dump.rdb")

@@ -93,6 +93,7 @@ func (c *Core) beginSwap() bool {
 	c.base.Layout.Version = c.hints.Versions.NextVersion()
 	c.peers.PutLayout()
 	c.gate.swap.written = true
+	c.base.Effects.Written++
 	return false
 }
 

@@ -89,6 +89,7 @@ func (p *frontend) newClientPort(j *journal.Journal, changes []respserver.Change
 	cfg.Sync = newDumpSender(p.base).sendDump
 	cfg.Shutdown = p.cfg.Shutdown
 	cfg.Settings.Core.Geometry.Databases = uint16(p.databases.Load())
+	cfg.Keeper = p.cfg.Keeper
 	if p.cfg.BackupDir != "" {
 		cfg.Save = p.saveDump
 	}

@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/distributedstorage/ds/internal/frontend/resp"
+	"github.com/distributedstorage/ds/internal/frontend/respserver"
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/router/journal"
 	"github.com/distributedstorage/ds/internal/sys/certs"
@@ -26,6 +27,7 @@ type Config struct {
 	CheckJournal func(*journal.Journal) error
 	// Shutdown stops that process: see respserver.Config.
 	Shutdown func(options resp.Shutdown, from string)
+	Keeper   respserver.DumpKeeper // of the dump in that volume; nil = none
 
 	Wall       func() time.Time // wall clock; nil = time.Now
 	Leadership *Leadership      // nil for a single router

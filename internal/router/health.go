@@ -85,6 +85,9 @@ func (r *Router) Report(ctx context.Context, withHistory bool) health.Report {
 		rep.Keys, rep.Up = s.Keys, f.Now/1000-s.Started
 		rep.Bytes, rep.Limit, rep.Backup = &s.Held, s.Limit, new(min(s.Backup, math.MaxInt64/1000)*1000)
 		rep.AddArchive(port.CheckArchive())
+		if r.cfg.Keeper != nil {
+			r.cfg.Keeper.AddProblems(&rep)
+		}
 		r.events.history.sample(f.Now, port.Stats)
 	}
 	if f.Fault == nil { // otherwise the core was not asked

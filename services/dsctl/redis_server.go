@@ -75,7 +75,8 @@ func runRedisServer(args []string) (err error) {
 	hostfs.SetPrivateUmask()
 	program := config.StandaloneProgram{
 		Name: "redis-server", Version: "(DistributedStorage) " + build.Version(),
-		About: "Runs a whole store in this process. It takes a redis.conf, then directives and these flags as --name value.",
+		About:           "Runs a whole store in this process. It takes a redis.conf, then directives and these flags as --name value.",
+		KeepsRedisFiles: true,
 		Defaults: map[string]string{
 			"data": findVolume(), "servers": "127.0.0.1:0", "number-of-servers": "1", "duplication": "0", "log": "console",
 		},
@@ -91,7 +92,7 @@ func runRedisServer(args []string) (err error) {
 	if err != nil {
 		return err
 	}
-	// Backup jobs for Redis call BGSAVE and copy this file. Otherwise they would keep copying the imported one.
+	// Backup jobs for Redis call BGSAVE and copy this file.
 	settings.BackupDir, settings.DumpName = cmp.Or(settings.BackupDir, settings.Data), settings.Redis.Dump
 	// Other containers may share the loopback interface, and no other directory may be writable.
 	settings.SecretFile = cmp.Or(settings.SecretFile, filepath.Join(settings.Data, "secret"))

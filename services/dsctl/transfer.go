@@ -22,6 +22,8 @@ type backupCmd struct {
 	Force bool   `help:"Replace the file if it exists."`
 	Fast  bool   `help:"Do not throttle the backup. This may raise the latency of other clients."`
 	Keep  int    `help:"After the backup, keep only this many of the newest files that match the name with %F or %T; 0 keeps all. The last one from before the store lost most of its keys is kept too."`
+
+	Automatic bool `hidden:"" help:"Write the dump of a save rule."`
 	bucketFlags
 }
 
@@ -40,6 +42,8 @@ func (b *backupCmd) Run(s *session) error {
 	} else if path == stream {
 		res, err = transfer.BackupTo(s.ctx, s.address(), s.out, o)
 		s.out = s.notes
+	} else if b.Automatic {
+		res, err = transfer.BackupAutomatic(s.ctx, s.address(), path, o)
 	} else if isURL(path) {
 		res, err = b.upload(s, path, o)
 	} else {

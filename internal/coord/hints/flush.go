@@ -43,6 +43,8 @@ func (c *Hints) flushTo(db kv.DB, v kv.Version) {
 	f.Seq, c.FlushSeq = c.Journal.Seq, c.Journal.Seq
 	c.OnFlush(db)
 	c.Event(step.Event{Kind: step.EventFlush, DB: db, Version: v})
+	c.Effects.Written++
+	c.Effects.Flushed++
 }
 
 // BroadcastFlush sends a database's flush to all connected servers, if the journal has synced it. Any

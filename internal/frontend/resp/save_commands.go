@@ -42,9 +42,17 @@ type SaveStatus struct {
 	Running        bool
 	Failed         bool  // the latest attempt
 	Attempts       int64 // that have ended
-	BackupTime     int64 // of the latest complete backup, in Unix seconds; 0 = none
+	BackupTime     int64 // of the latest complete backup or dump, in Unix seconds; 0 = none
 	LastSeconds    int64 // duration of the latest attempt
 	CurrentSeconds int64
+	Kept           KeptDump
+}
+
+// KeptDump describes the dump that the save rules of a one-container store keep up to date.
+type KeptDump struct {
+	Unsaved int64 // changes that it lacks
+	Count   int64 // of automatic dumps
+	Time    int64 // of the latest one, in Unix seconds
 }
 
 // lastSave returns the reply to LASTSAVE. Without dumps it is the current time, because every acknowledged
@@ -70,9 +78,9 @@ func (s SaveStatus) infoFields(loading string, wallMicros int64) []Setting {
 		last = n(s.LastSeconds)
 	}
 	return []Setting{
-		{"loading", loading}, {"async_loading", "0"}, {"rdb_changes_since_last_save", "0"},
+		{"loading", loading}, {"async_loading", "0"}, {"rdb_changes_since_last_save", n(s.Kept.Unsaved)},
 		{"rdb_last_save_time", n(s.lastSave(wallMicros))}, {"rdb_bgsave_in_progress", running}, {"rdb_last_bgsave_status", outcome},
-		{"rdb_last_bgsave_time_sec", last}, {"rdb_current_bgsave_time_sec", current}, {"rdb_saves", n(s.Attempts)},
+		{"rdb_last_bgsave_time_sec", last}, {"rdb_current_bgsave_time_sec", current}, {"rdb_saves", n(s.Attempts + s.Kept.Count)},
 		{"aof_enabled", "1"}, {"aof_rewrite_in_progress", "0"}, {"aof_last_bgrewrite_status", "ok"}, {"aof_last_write_status", "ok"},
 	}
 }

@@ -2,6 +2,7 @@ package respserver
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/distributedstorage/ds/internal/command/script"
 )
@@ -24,7 +25,10 @@ func (s *Server) publishLibraries() {
 	for _, l := range s.scripts.Libraries().Sorted() {
 		sources = append(sources, l.Source)
 	}
-	s.librarySources.Store(&sources)
+	previous := s.librarySources.Swap(&sources)
+	if previous != nil && !slices.Equal(*previous, sources) {
+		s.saves.writes.Add(1)
+	}
 }
 
 // LibrarySources returns the sources of the function libraries, without taking a lock.

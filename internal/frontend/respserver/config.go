@@ -62,6 +62,7 @@ type Config struct {
 	Sync func(ctx context.Context, serve func(net.Conn), to io.Writer, endMark bool) error
 	// Shutdown starts to stop the store for the client at an address. It must not block. nil = SHUTDOWN fails.
 	Shutdown func(options resp.Shutdown, from string)
+	Keeper   DumpKeeper // nil = there are no automatic dumps
 	// Observe receives connection events. It must not block.
 	Observe func(Event)
 	// LogScript, if not nil, receives the lines of redis.log. It must not block.

@@ -76,9 +76,16 @@ func (s *Server) openProbe(conn net.Conn) (*Conn, error) {
 	if !s.addHelper() {
 		return nil, errors.Join(errStopped, conn.Close())
 	}
-	socket, err := s.cfg.Loops[int(s.probes.Add(1))%len(s.cfg.Loops)].Register(conn)
+	c, err := s.serveProbe(conn)
 	if err != nil {
 		s.helpers.Done()
+	}
+	return c, err
+}
+
+func (s *Server) serveProbe(conn net.Conn) (*Conn, error) {
+	socket, err := s.cfg.Loops[int(s.probes.Add(1))%len(s.cfg.Loops)].Register(conn)
+	if err != nil {
 		return nil, err
 	}
 	c := newConn(s, socket, &s.probeLimits, probeHost{(*host)(s)})

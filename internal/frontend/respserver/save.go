@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -15,6 +16,8 @@ import (
 
 // saves is the state of BGSAVE and SAVE.
 type saves struct {
+	writes, flushes atomic.Int64 // see Changes
+
 	sync.Mutex
 	status resp.SaveStatus
 	began  time.Time
@@ -30,13 +33,23 @@ func (h *host) SaveStatus() resp.SaveStatus {
 	defer h.saves.Unlock()
 	status := h.saves.status
 	status.Enabled = true
+	status.Kept = h.server().describeKeptDump()
 	if status.Running {
 		status.CurrentSeconds = int64(time.Since(h.saves.began).Seconds())
 	} else {
-		status.BackupTime = h.server().Settings().BackupTime
+		status.BackupTime = h.server().findLastSave()
 	}
 	return status
 }
+
+func (s *Server) describeKeptDump() resp.KeptDump {
+	if s.cfg.Keeper == nil {
+		return resp.KeptDump{}
+	}
+	return s.cfg.Keeper.DescribeDump()
+}
+
+func (s *Server) findLastSave() int64 { return max(s.Settings().BackupTime, s.describeKeptDump().Time) }
 
 // StartSave implements resp.Host.
 func (h *host) StartSave(r resp.SaveRequest) resp.SaveStart {
@@ -53,7 +66,7 @@ func (h *host) StartSave(r resp.SaveRequest) resp.SaveStart {
 	if !s.addHelper() {
 		return resp.SaveStopping
 	}
-	s.saves.status.Running, s.saves.status.BackupTime, s.saves.began = true, s.Settings().BackupTime, time.Now()
+	s.saves.status.Running, s.saves.status.BackupTime, s.saves.began = true, s.findLastSave(), time.Now()
 	go func() {
 		defer s.helpers.Done()
 		if err := s.runSave(); r.Waits {
@@ -68,7 +81,7 @@ func (s *Server) runSave() (err error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	result := make(chan error)
-	go func() { result <- s.cfg.Save(ctx, s.ServeTrusted) }()
+	go func() { result <- s.writeDump(ctx) }()
 	select {
 	case err = <-result:
 	case <-s.done:
@@ -81,6 +94,14 @@ func (s *Server) runSave() (err error) {
 		Failed: err != nil, Attempts: s.saves.status.Attempts + 1, LastSeconds: int64(time.Since(s.saves.began).Seconds()),
 	}
 	return err
+}
+
+func (s *Server) writeDump(ctx context.Context) error {
+	write := func() error { return s.cfg.Save(ctx, s.ServeTrusted) }
+	if s.cfg.Keeper == nil {
+		return write()
+	}
+	return s.cfg.Keeper.RunSave(write)
 }
 
 // replyToSave completes a SAVE. Only the log has the cause of a failure, since it may name keys that the

@@ -41,6 +41,7 @@ type Server struct {
 	listener net.Listener
 	tlsPort  tlsPort
 	done     chan struct{} // closed when the port stops
+	dumped   chan struct{} // closed after done, and after any final dump
 	helpers  sync.WaitGroup
 
 	counters struct {
@@ -109,7 +110,7 @@ type Stats struct {
 
 // New returns a Server that does not listen yet.
 func New(cfg Config) *Server {
-	s := &Server{cfg: cfg, probeLimits: cfg.Limits, done: make(chan struct{})}
+	s := &Server{cfg: cfg, probeLimits: cfg.Limits, done: make(chan struct{}), dumped: make(chan struct{})}
 	s.cfg.Limits.Renamed = cfg.Settings.Renamed
 	if cfg.Cluster != nil {
 		s.cfg.Limits.Databases = 1
@@ -163,6 +164,9 @@ func (s *Server) Start() error {
 	if s.cfg.Cluster != nil {
 		s.announced = s.cfg.Cluster.Routers(s.Addr(), s.TLSAddr())
 	}
+	if s.cfg.Keeper != nil {
+		s.cfg.Keeper.Begin(s)
+	}
 	s.helpers.Go(s.runReaper)
 	if s.listener != nil {
 		s.helpers.Go(func() { s.acceptLoop(s.listener, s.serveConn) })
@@ -201,6 +205,10 @@ func (s *Server) RecordKeyspace(e *step.Effects) {
 		s.stats.expiredFields.Add(e.ExpiredFields)
 		s.stats.expired.Add(e.Expired)
 		s.stats.evicted.Add(e.Evicted)
+	}
+	if e.Written > 0 {
+		s.saves.writes.Add(e.Written)
+		s.saves.flushes.Add(e.Flushed)
 	}
 	if e.Stored != s.lastKeyspace {
 		s.lastKeyspace = e.Stored
@@ -264,6 +272,12 @@ func (s *Server) TurnOff(ctx context.Context) {
 	}
 	for _, c := range s.connections() {
 		c.stop()
+	}
+	if first {
+		if s.cfg.Keeper != nil {
+			s.finishDumps(ctx)
+		}
+		close(s.dumped)
 	}
 	select {
 	case <-s.mu.empty:

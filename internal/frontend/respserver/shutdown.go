@@ -16,7 +16,7 @@ func (h *host) StartShutdown(id step.ConnID, options resp.Shutdown) bool {
 	c.awaitsStop.Store(true)
 	s.cfg.Shutdown(options, c.addr)
 	go func() {
-		<-s.done
+		<-s.dumped
 		c.mu.Lock()
 		c.finishLocked() // the replies to earlier commands
 		c.mu.Unlock()

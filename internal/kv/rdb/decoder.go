@@ -18,6 +18,9 @@ var jones = crc64.MakeTable(0x95ac9329ac4bc9b5)
 
 func checksum(sum uint64, p []byte) uint64 { return ^crc64.Update(^sum, jones, p) }
 
+// UpdateChecksum adds p to the checksum of a dump.
+func UpdateChecksum(sum uint64, p []byte) uint64 { return checksum(sum, p) }
+
 // decoder reads the primitives of RDB. After the first error all its methods return zero values.
 type decoder struct {
 	r         Source

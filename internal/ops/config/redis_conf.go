@@ -21,7 +21,7 @@ func (r *Router) applyDirectives(f *validator, more []redisconf.Directive) *redi
 			f.add("config", "%v", err)
 		}
 	}
-	t := redisconf.Translate(append(in.Directives, more...), func(name string) bool { _, ok := f.text[name]; return ok })
+	t := r.translateDirectives(append(in.Directives, more...), func(name string) bool { _, ok := f.text[name]; return ok })
 	for _, err := range t.Errors {
 		f.err(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/ops/redisconf"
 	"github.com/distributedstorage/ds/internal/sys/certs"
 	"github.com/distributedstorage/ds/internal/sys/size"
 )
@@ -36,6 +37,8 @@ type Router struct {
 	Renamed               spec.Renamed
 	UnixSocket            string // empty = none
 	BackupDir, DumpName   string // for BGSAVE; no BackupDir = none
+	KeepsRedisFiles       bool   // SaveRules and a stop write them to the volume
+	SaveRules             redisconf.SaveRules
 	Archive, ArchiveKeep  string // arguments of dsctl archive run; no Archive = none
 	ArchiveForceKeep      bool
 	QueueMetrics          []string // patterns of keys
@@ -292,7 +295,7 @@ func (r *Router) configRows() []Setting {
 		{Config: "backup-time", value: number(&r.BackupTime, 0, math.MaxInt64)}, // dsctl backup sets it
 		{Config: "daemonize", value: constant("no"), Fixed: "it is immutable"},
 		{Config: "dbfilename", value: constant(pick(r.BackupDir != "", r.DumpName, "")), Fixed: always},
-		{Config: "save", value: constant(""), Fixed: always},
+		r.saveRow(always),
 	}
 	if r.BackupDir != "" {
 		rows = append(rows, Setting{Config: "dir", value: constant(r.BackupDir), Fixed: "--backup-dir sets it"})

@@ -14,8 +14,9 @@ import (
 type Standalone struct {
 	// Router's Data is the directory for all nodes. Its Ops may be empty, or AutoOps.
 	Router
-	Memory int64 // bytes that the process may use: half for the router, and half for the servers
-	Redis  redisconf.Files
+	Memory  int64 // bytes that the process may use: half for the router, and half for the servers
+	Redis   redisconf.Files
+	UseData DataChoice
 
 	Salvage bool // recover a damaged volume before the start
 }
@@ -31,6 +32,7 @@ type StandaloneProgram struct {
 	Name, About, Version string
 	Defaults             map[string]string     // by flag, where they differ from the router's
 	Directives           []redisconf.Directive // they follow those of --config
+	KeepsRedisFiles      bool                  // see Router
 }
 
 // Parse is like ParseRouter.
@@ -38,6 +40,10 @@ func (p StandaloneProgram) Parse(args []string, out io.Writer) (Standalone, Comm
 	s := Standalone{Router: DefaultRouter(), Memory: memoryLimit()}
 	rows := append(withFlags(s.rows()), Setting{flag: "salvage", value: boolean(&s.Salvage),
 		help: "Recover what is readable from a damaged data directory, or from a copy that was made while the store ran. The original files are kept. It changes nothing in a healthy directory."})
+	s.KeepsRedisFiles = p.KeepsRedisFiles
+	if p.KeepsRedisFiles {
+		rows = append(rows, s.useDataRow())
+	}
 	for i := range rows {
 		row := &rows[i]
 		if text, ok := p.Defaults[row.flag]; ok {

@@ -107,7 +107,12 @@ func EditSettings(dir string, edit func(settings map[string]string)) error {
 }
 
 // CopySettingsAndCode copies the users, settings, function libraries and scripts to another journal.
-func CopySettingsAndCode(from, to string) error {
+func CopySettingsAndCode(from, to string) error { return copyOwnRows(from, to, isSettingOrCode) }
+
+// CopySettings copies the users and settings to another journal.
+func CopySettings(from, to string) error { return copyOwnRows(from, to, isSetting) }
+
+func copyOwnRows(from, to string, selects func(key []byte) bool) error {
 	found := map[string][]byte{}
 	err := withOffline(from, true, func(j *Journal) error {
 		it, err := j.db.NewIter(&pebble.IterOptions{UpperBound: []byte{corePrefix}})
@@ -115,7 +120,7 @@ func CopySettingsAndCode(from, to string) error {
 			return err
 		}
 		for ok := it.First(); ok; ok = it.Next() {
-			if isSettingOrCode(it.Key()) {
+			if selects(it.Key()) {
 				found[string(it.Key())] = bytes.Clone(it.Value())
 			}
 		}
@@ -134,6 +139,8 @@ func CopySettingsAndCode(from, to string) error {
 	})
 }
 
-func isSettingOrCode(key []byte) bool {
-	return bytes.HasPrefix(key, settingsFrom) || bytes.HasPrefix(key, codeFrom) || bytes.Equal(key, settingsInEffectKey)
+func isSettingOrCode(key []byte) bool { return isSetting(key) || bytes.HasPrefix(key, codeFrom) }
+
+func isSetting(key []byte) bool {
+	return bytes.HasPrefix(key, settingsFrom) || bytes.Equal(key, settingsInEffectKey)
 }

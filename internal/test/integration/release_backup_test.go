@@ -70,11 +70,13 @@ func TestContainerUpgradeAndBack(t *testing.T) {
 		data.Write(t, sampleDatabase(t, c.address))
 		written = append(written, data)
 		c.awaitArchived(name)
+		sendCommands(t, c.address, "SAVE")
 		require.NoError(t, c.Stop())
 	}
 	runStage("original", old)
 	runStage("upgraded", binaries)
 	runStage("downgraded", old)
+	runStage("upgraded-again", binaries)
 
 	archive := filepath.Join(dir, "archive")
 	for _, b := range []testbed.Binaries{old, binaries} {

@@ -1,10 +1,7 @@
 package standalone
 
 import (
-	"bytes"
-	"encoding/binary"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,6 +11,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/datatools/aof"
 	"github.com/distributedstorage/ds/internal/ops/config"
+	"github.com/distributedstorage/ds/services/dsctl/internal/volume"
 )
 
 // source is the part of a Redis' directory that has its latest data.
@@ -28,16 +26,24 @@ type source struct {
 func chooseSource(s *config.Standalone) (source, error) {
 	in := func(name string) string { return filepath.Join(s.Data, name) }
 	dump, dir, single := in(s.Redis.Dump), in(s.Redis.AppendDir), in(s.Redis.AppendFile)
-	switch newer, err := findNewerFile(dir, single, parseDumpTime(readDumpHeader(dump))); {
+	switch newer, err := findNewerFile(dir, single, volume.ReadDumpHeader(dump).Created); {
 	case err != nil || newer == "":
-		return source{name: dump, remedy: "The file is unchanged. To start empty, move it out of " + s.Data +
-			"; dsctl restore can then load it with options"}, err
+		return describeDump(s), err
 	case !s.Redis.AppendOnly:
 		return source{}, fmt.Errorf("%s may have writes that %s lacks. No data was changed.\n"+
 			"  If Redis ran with appendonly yes, give the store that directive too, and it imports the append-only files.\n"+
 			"  Otherwise move them out of %s", newer, s.Redis.Dump, s.Data)
 	}
-	files, err := aof.ListFiles(dir, single)
+	return listAppendOnly(s)
+}
+
+func describeDump(s *config.Standalone) source {
+	remedy := "The file is unchanged. To start without it, move it out of " + s.Data + "; dsctl restore can then load it with options"
+	return source{name: filepath.Join(s.Data, s.Redis.Dump), remedy: remedy}
+}
+
+func listAppendOnly(s *config.Standalone) (source, error) {
+	files, err := aof.ListFiles(filepath.Join(s.Data, s.Redis.AppendDir), filepath.Join(s.Data, s.Redis.AppendFile))
 	remedy := "The files are unchanged. To import a dump instead, start Redis on them again, stop its clients, " +
 		`wait a second, run "redis-cli save", and then start the store`
 	if err != nil {
@@ -66,7 +72,8 @@ func findNewerFile(dir, single string, since time.Time) (string, error) {
 	return files[i], nil
 }
 
-// warnOfNewerFiles is for a volume on which Redis has run again. Each start changes the router's directory.
+// warnOfNewerFiles is for a volume without a record, on which Redis has run again.
+// Each start changes the router's directory.
 func warnOfNewerFiles(s *config.Standalone, log *zap.Logger) {
 	in := func(name string) string { return filepath.Join(s.Data, name) }
 	started, err := os.Stat(in(config.RouterDir))
@@ -74,38 +81,12 @@ func warnOfNewerFiles(s *config.Standalone, log *zap.Logger) {
 		return
 	}
 	newer, _ := findNewerFile(in(s.Redis.AppendDir), in(s.Redis.AppendFile), started.ModTime())
-	header := readDumpHeader(in(s.Redis.Dump))
-	fields, _, _ := bytes.Cut(header, []byte(timeField))
-	isOwn := !bytes.Contains(fields, []byte("-ver")) // Redis and Valkey first write their version
-	if newer == "" && !isOwn && parseDumpTime(header).After(started.ModTime()) {
+	header := volume.ReadDumpHeader(in(s.Redis.Dump))
+	if newer == "" && header.ByRedis && header.Created.After(started.ModTime()) {
 		newer = in(s.Redis.Dump)
 	}
 	if newer != "" {
 		log.Warn("Redis' files have changed since the store's last start, and are not imported. To import them in place of "+
-			"the store's data, stop the store, and move its directories router and server-* away", zap.String("file", newer))
+			"the store's data, start a store on a new volume that has only them; one container keeps them in the directory kept", zap.String("file", newer))
 	}
-}
-
-// readDumpHeader returns the first bytes of a dump, which have its auxiliary fields, or nil.
-func readDumpHeader(path string) []byte {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil
-	}
-	defer file.Close()
-	header, _ := io.ReadAll(io.LimitReader(file, 256))
-	return header
-}
-
-// timeField begins the auxiliary field ctime, with an integer of 32 bits.
-const timeField = "\xfa\x05ctime\xc2"
-
-// parseDumpTime returns the second in which a dump was begun, or the zero time. The time of the file would be
-// that of its end, or of a copy.
-func parseDumpTime(header []byte) time.Time {
-	_, value, _ := bytes.Cut(header, []byte(timeField))
-	if len(value) < 4 {
-		return time.Time{}
-	}
-	return time.Unix(int64(binary.LittleEndian.Uint32(value)), 0)
 }

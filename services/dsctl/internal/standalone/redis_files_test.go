@@ -15,6 +15,7 @@ import (
 )
 
 func TestOnlyNewerFilesOfRedisCauseAWarning(t *testing.T) {
+	const timeField = "\xfa\x05ctime\xc2"
 	const redis, early, late = "REDIS0010\xfa\x09redis-ver\x017", timeField + "\x00\x00\x00\x01", timeField + "\x00\x00\x00\x7f"
 	for _, c := range []struct {
 		name, text string

@@ -37,8 +37,7 @@ func salvageVolume(ctx context.Context, settings config.Standalone, log *zap.Log
 	if err := s.install(); err != nil {
 		return err
 	}
-	hasStore := exists(s.path(config.RouterDir)) || exists(s.path(serverDir(0)))
-	if !settings.Salvage || !hasStore || exists(s.path(importedDir)) {
+	if !settings.Salvage || !hasStore(settings.Data) || exists(s.path(replacingDir)) || exists(s.path(importedDir)) {
 		return nil
 	}
 	err := s.stageAndCommit(ctx)

@@ -16,6 +16,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/router/journal"
+	"github.com/distributedstorage/ds/services/dsctl/internal/volume"
 )
 
 // dumpComparison compares the dump with servers that have lost records.
@@ -107,7 +108,7 @@ func (s *salvage) stageDump(ctx context.Context, geometry placement.Geometry) er
 	if err := moveEntries(loaded, s.stagedPath()); err != nil {
 		return err
 	}
-	taken := parseDumpTime(readDumpHeader(path)).UTC().Format(time.RFC3339)
+	taken := volume.ReadDumpHeader(path).Created.UTC().Format(time.RFC3339)
 	s.log.Warn("salvaged the volume from its dump", zap.String("file", path), zap.String("taken", taken))
 	return s.stageLoss("The volume was salvaged from its dump of " + taken + ", so later writes are lost.")
 }

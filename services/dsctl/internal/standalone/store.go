@@ -22,6 +22,7 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/router"
 	"github.com/distributedstorage/ds/internal/server"
+	"github.com/distributedstorage/ds/services/dsctl/internal/volume"
 )
 
 const pollInterval = 5 * time.Millisecond
@@ -47,7 +48,12 @@ func Run(ctx context.Context, settings config.Standalone, log *zap.Logger, start
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	s := newStore(settings, router.Config{Log: log, Metrics: registry, Shutdown: newShutdownHandler(log, stop)})
+	cfg := router.Config{Log: log, Metrics: registry, Shutdown: newShutdownHandler(log, stop)}
+	keeper := volume.NewKeeper(&settings, log)
+	if settings.KeepsRedisFiles {
+		cfg.Keeper = keeper
+	}
+	s := newStore(settings, cfg)
 	if address := chooseOpsAddr(&settings); address != "" { // first, so that it reports the start
 		port := ops.New(address, s, registry)
 		if err := port.Start(); err != nil {
@@ -59,9 +65,12 @@ func Run(ctx context.Context, settings config.Standalone, log *zap.Logger, start
 	if err := salvageVolume(ctx, settings, log); err != nil {
 		return err
 	}
-	if err := importData(ctx, settings, log); err != nil {
+	state, err := importData(ctx, settings, log)
+	if err != nil {
 		return err
 	}
+	keeper.Adopt(state, s.Loss)
+	defer keeper.Close()
 	defer s.stopNodes()
 	if err := s.startNodes(ctx); err != nil {
 		return err
@@ -77,7 +86,11 @@ func Run(ctx context.Context, settings config.Standalone, log *zap.Logger, start
 	for _, node := range s.servers {
 		group.Go(func() error { return node.Wait(ctx) })
 	}
-	return group.Wait()
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	keeper.RequestStop(context.Cause(ctx))
+	return nil
 }
 
 // chooseOpsAddr resolves --ops auto. Port 8400 is left to the store on port 6379, where dsctl status expects

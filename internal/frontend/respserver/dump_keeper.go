@@ -1,0 +1,68 @@
+package respserver
+
+import (
+	"context"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/frontend/resp"
+	"github.com/distributedstorage/ds/internal/ops/health"
+)
+
+// drainBeforeDump limits the wait for clients at a stop, so that one that does not read leaves time for the
+// final dump.
+const drainBeforeDump = 3 * time.Second
+
+// DumpKeeper keeps a dump of the store up to date.
+type DumpKeeper interface {
+	// Begin is called once the ports are bound, before any client can write.
+	Begin(*Server)
+	// RunSave calls write, which writes the dump of a SAVE or BGSAVE.
+	RunSave(write func() error) error
+	// DescribeDump must not wait for a dump.
+	DescribeDump() resp.KeptDump
+	// AddProblems completes the status.
+	AddProblems(*health.Report)
+	// Finish is called at a stop, once no client can write. ServeHidden still works.
+	Finish()
+}
+
+// Changes are counted since the start.
+type Changes struct {
+	Writes  int64 // as in step.Effects.Written, and changes of the function libraries
+	Flushes int64
+}
+
+// CountChanges includes every write that was acknowledged.
+func (s *Server) CountChanges() Changes {
+	return Changes{s.saves.writes.Load(), s.saves.flushes.Load()}
+}
+
+// ServeHidden serves a connection that has all permissions and is hidden from users: see probeHost. The caller
+// must close it before DumpKeeper.Finish returns.
+func (s *Server) ServeHidden(conn net.Conn) (closeConn func()) {
+	c, err := s.serveProbe(conn)
+	if err != nil {
+		s.reportAcceptError(err)
+		return func() {}
+	}
+	return func() { c.close(reasonStopped) }
+}
+
+// finishDumps waits for the clients of a stopped port, and lets the keeper write the final dump. The clients
+// that have sent SHUTDOWN stay connected meanwhile.
+func (s *Server) finishDumps(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, drainBeforeDump)
+	defer cancel()
+	listActive := func() []*Conn {
+		return slices.DeleteFunc(s.connections(), func(c *Conn) bool { return c.awaitsStop.Load() })
+	}
+	for ctx.Err() == nil && len(listActive()) > 0 {
+		time.Sleep(time.Millisecond)
+	}
+	for _, c := range listActive() {
+		c.close(reasonStopped)
+	}
+	s.cfg.Keeper.Finish()
+}

@@ -1,0 +1,44 @@
+package config
+
+import "github.com/distributedstorage/ds/internal/ops/redisconf"
+
+// DataChoice is the value of --use-data.
+type DataChoice string
+
+// The choices.
+const (
+	UseNeither DataChoice = "ask"
+	UseStore   DataChoice = "store"
+	UseRedis   DataChoice = "redis"
+)
+
+func (s *Standalone) useDataRow() Setting {
+	return Setting{flag: "use-data", value: choice(&s.UseData, UseNeither, UseStore, UseRedis), initial: string(UseNeither),
+		help: "The data to serve if Redis' files were replaced while the store was stopped: store or redis. The other data is kept. ask prevents the start."}
+}
+
+// saveRow returns the CONFIG parameter save, which is fixed unless the store keeps Redis' files up to date.
+func (r *Router) saveRow(whyFixed string) Setting {
+	set := func(text string) string {
+		rules, ok := redisconf.ParseSaveRules(text)
+		if !ok {
+			return "Invalid save parameters"
+		}
+		r.SaveRules = rules
+		return ""
+	}
+	get := func() string { return r.SaveRules.String() }
+	return Setting{Config: "save", value: value{get: get, set: set}, Fixed: pick(r.KeepsRedisFiles, "", whyFixed)}
+}
+
+// translateDirectives also applies save and appendonly, if they have an effect on this store.
+func (r *Router) translateDirectives(list []redisconf.Directive, isFlag func(string) bool) *redisconf.Translation {
+	if !r.KeepsRedisFiles {
+		return redisconf.Translate(list, isFlag)
+	}
+	p, rest := redisconf.CutPersistence(list)
+	t := redisconf.Translate(rest, isFlag)
+	r.SaveRules, t.Files.AppendOnly = p.Rules, p.AppendOnly
+	t.Notes = append(t.Notes, p.Notes...)
+	return t
+}

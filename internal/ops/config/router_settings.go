@@ -122,7 +122,7 @@ func (r *Router) storeRows() []Setting {
 			help: "Additional replicas of each key in a new store, {range}: the replication factor minus one. Use dsctl resize --duplication to change it later."},
 		{flag: "databases", value: number(&g.Databases, 1, placement.MaxDatabases), agree: true,
 			Config: "databases", configValue: constant(pick(r.Cluster, "1", fmt.Sprint(g.Databases))), Fixed: "it is stored in every data directory",
-			help: "Number of databases for SELECT, {range}. It is fixed when the store is created."},
+			help: "Number of databases for SELECT, {range}. A restart can raise it, once all routers and servers are upgraded. It can't be lowered."},
 		{flag: "data", value: anyText(&r.Data), initial: "/data",
 			help: "Data directory for the router's journal. If it is lost, writes that no server has received yet are lost."},
 		{flag: "durability", value: choice(&c.Durability, wire.DurabilityAlways, wire.DurabilityInterval, wire.DurabilityNone), initial: "always", agree: true,

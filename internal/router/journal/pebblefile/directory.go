@@ -57,13 +57,14 @@ func CheckLogs(dir string) error {
 	if err != nil {
 		return err
 	}
-	if l.manifest == "" || len(l.wals) == 0 {
+	if l.manifest == "" {
 		if len(l.tables) > 0 {
-			return errors.New("its manifest or its write-ahead log is missing")
+			return errors.New("its manifest is missing")
 		}
 		return nil
 	}
-	for _, path := range []string{l.manifest, l.wals[len(l.wals)-1]} {
+	newestWAL := l.wals[max(0, len(l.wals)-1):] // there is none if Pebble was interrupted while it opened
+	for _, path := range append(newestWAL, l.manifest) {
 		scan := logScan{walNumber: parseWALNumber(path)}
 		if err := scan.scanFile(path); err != nil {
 			return err

@@ -1,0 +1,121 @@
+package journal
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/distributedstorage/ds/internal/coord/rows"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/test/require"
+)
+
+var flipTrials = flag.Int("flips", 8, "flipped bits for each kind of file")
+
+// writeHints returns a closed journal with 20 hints in a table, and 20 in a WAL of two blocks.
+func writeHints(t *testing.T) string {
+	dir := t.TempDir()
+	require.NoError(t, withOffline(dir, false, func(j *Journal) error {
+		_, err := makeIdentity(j.db, dir, placement.Geometry{})
+		for i := 0; i < 40 && err == nil; i++ {
+			value := fmt.Appendf(nil, "value %d.%2000d", i, i)
+			head := kv.Head{Version: kv.Version{Seq: 1}, Kind: kv.Live, Checksum: kv.Checksum(kv.Live, 0, value)}
+			key := append([]byte{corePrefix}, rows.RecordKey(0, []byte{byte(i)})...)
+			b := j.db.NewBatch()
+			_ = b.Set(key, value, nil)
+			key[1] = rows.EntryRows
+			_ = b.Set(key, append(head.Append(nil), 1, 0, 1), nil)
+			err = b.Commit(pebble.Sync)
+			if i == 19 && err == nil {
+				err = j.db.Flush()
+			}
+		}
+		return err
+	}))
+	return dir
+}
+
+// copyAndDamage returns a copy of a journal, in which the last file that matches a pattern is changed.
+func copyAndDamage(t *testing.T, from, pattern string, damage func([]byte) []byte) string {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(from)))
+	paths, _ := filepath.Glob(filepath.Join(dir, pattern))
+	path := paths[len(paths)-1]
+	require.NoError(t, os.WriteFile(path, damage(require.ReadFile(t, path)), 0o600))
+	return dir
+}
+
+func concatenateRows(dir string) (all []byte, err error) {
+	_, err = Inspect(dir, func(key, value []byte) error {
+		all = append(append(all, key...), value...)
+		return nil
+	})
+	return all, err
+}
+
+func salvageRows(t *testing.T, dir string, wantWhole bool) []byte {
+	to := filepath.Join(dir, "new")
+	whole, err := Salvage(dir, to, placement.Geometry{})
+	require.NoError(t, err)
+	require.Equal(t, whole, wantWhole)
+	all, err := concatenateRows(to)
+	require.NoError(t, err)
+	return all
+}
+
+func TestFlippedBitIsCorrected(t *testing.T) {
+	original := writeHints(t)
+	want, err := concatenateRows(original)
+	require.NoError(t, err)
+	for _, pattern := range []string{"*.log", "*.sst", "MANIFEST-*", "OPTIONS-*"} {
+		for trial := range *flipTrials {
+			t.Run(fmt.Sprint(pattern, trial), func(t *testing.T) {
+				random := rand.New(rand.NewPCG(1, uint64(trial)))
+				dir := copyAndDamage(t, original, pattern, func(b []byte) []byte {
+					// Headers, indexes and footers are rare, so they get their own trials.
+					part := [][]byte{b, b[:20], b[len(b)-70:], b[max(0, len(b)-2100):]}[trial%4]
+					part[random.IntN(len(part))] ^= 1 << random.IntN(8)
+					return b
+				})
+				got, err := concatenateRows(dir)
+				if err != nil {
+					require.ErrorIs(t, err, ErrDamaged)
+					got = salvageRows(t, dir, true)
+				}
+				require.Equal(t, bytes.Equal(got, want), true)
+			})
+		}
+	}
+}
+
+func TestSalvageKeepsCommitsAfterTheDamage(t *testing.T) {
+	dir := copyAndDamage(t, writeHints(t), "*.log", func(b []byte) []byte {
+		return bytes.Replace(b, []byte("value 29."), []byte("destroyed"), 1)
+	})
+	all := salvageRows(t, dir, false)
+	for i := range 40 {
+		require.Equal(t, bytes.Contains(all, fmt.Appendf(nil, "value %d.", i)), i > 29)
+	}
+}
+
+func TestTornWriteIsNoDamage(t *testing.T) {
+	original := writeHints(t)
+	for _, pattern := range []string{"*.log", "MANIFEST-*"} {
+		shortened := copyAndDamage(t, original, pattern, func(b []byte) []byte { return b[:len(b)-30] })
+		require.NoError(t, CheckLogs(shortened))
+		extended := copyAndDamage(t, original, pattern, func(b []byte) []byte { return append(b[:len(b)-30], make([]byte, 1024)...) })
+		require.NoError(t, CheckLogs(extended))
+	}
+	wals, _ := filepath.Glob(filepath.Join(original, "*.log"))
+	for _, path := range wals { // Open deletes the flushed ones before it creates the next
+		require.NoError(t, os.Remove(path))
+	}
+	require.NoError(t, CheckLogs(original))
+}

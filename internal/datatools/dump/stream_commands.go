@@ -15,10 +15,11 @@ func appendWords(words []string, more ...[]byte) []string {
 	return words
 }
 
-// DropTrimLimit turns an XADD or XTRIM that Redis has logged or replicated into a command that a client
+// DropSpentOptions turns an XADD or XTRIM that Redis has logged or replicated into a command that a client
 // may send. Redis makes an approximate threshold exact, but keeps LIMIT, which is a syntax error without "~".
+// It also keeps the IDs of an idempotent producer, although it has already ruled out a duplicate.
 // usesGroups reports the options ACKED and DELREF.
-func DropTrimLimit(words []string) (_ []string, usesGroups bool) {
+func DropSpentOptions(words []string) (_ []string, usesGroups bool) {
 	for i := 2; i < len(words); i++ {
 		switch option, hasValue := strings.ToUpper(words[i]), i+1 < len(words); {
 		case option == "NOMKSTREAM" || option == "KEEPREF":
@@ -28,7 +29,10 @@ func DropTrimLimit(words []string) (_ []string, usesGroups bool) {
 			if i++; words[i] == "=" {
 				i++
 			}
-		case hasValue && option == "LIMIT":
+		case option == "IDMP" && i+2 < len(words):
+			words = slices.Delete(words, i, i+3)
+			i--
+		case hasValue && (option == "LIMIT" || option == "IDMPAUTO"):
 			words = slices.Delete(words, i, i+2)
 			i--
 		default: // the ID, which the fields follow

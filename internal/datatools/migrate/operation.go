@@ -83,6 +83,10 @@ func (t translator) translate(words []string) (ops []operation) {
 	switch count := respclient.ToInt(key); {
 	case name == "RESTORE-ASKING" && n >= 4, name == "RESTORE" && known:
 		return t.restore(words)
+	case name == "XNACK" || name == "XCFGSET" || name == "XIDMPRECORD": // the stream is read again
+		o = t.onKey(modifies, words...)
+		o.refusal = dependentReason
+		return []operation{o}
 	case !known || name == "GETEX" || name == "HGETEX": // Redis replicates their effects
 		return nil
 	case name == "DEL" || name == "UNLINK":
@@ -230,7 +234,7 @@ func (t translator) setFields(o *operation) bool {
 // has removed: that also depends on the bounds of its nodes.
 func convertTrimming(o *operation) {
 	var usesGroups bool
-	if o.words, usesGroups = dump.DropTrimLimit(o.words); usesGroups {
+	if o.words, usesGroups = dump.DropSpentOptions(o.words); usesGroups {
 		o.refusal = dependentReason
 	}
 }

@@ -76,6 +76,9 @@ func TestTranslationOfTrimming(t *testing.T) {
 		"XADD k KEEPREF MAXLEN = 5 LIMIT 9 1-0 ACKED v": "[XADD k KEEPREF MAXLEN = 5 1-0 ACKED v] false",
 		"XADD k delref MINID = 5 LIMIT 9 6-0 LIMIT 1":   "[XADD k delref MINID = 5 6-0 LIMIT 1] true",
 		"XTRIM k MAXLEN = 5 LIMIT 9 ACKED":              "[XTRIM k MAXLEN = 5 ACKED] true",
+		"XADD k IDMP p i MAXLEN 5 1-0 IDMP v":           "[XADD k MAXLEN 5 1-0 IDMP v] false",
+		"XADD k IDMPAUTO p 1-0 f v":                     "[XADD k 1-0 f v] false",
+		"XNACK k g FAIL IDS 1 1-0":                      "[XNACK k g FAIL IDS 1 1-0] true",
 		"XTRIM k MINID 1 LIMIT":                         "[XTRIM k MINID 1 LIMIT] false",
 	} {
 		o := translator{}.translate(strings.Fields(command))[0]

@@ -24,9 +24,9 @@ func (f *follower) loadSnapshot(s *session, n *node, file io.ReaderAt) (db int, 
 		return 0, err
 	}
 	in, err := rdb.NewReader(dump.RDBSource{Reader: bufio.NewReaderSize(io.NewSectionReader(file, 0, math.MaxInt64), 256<<10)})
-	in.OnSkip = func(db int, key []byte) {
+	in.OnSkip = func(db int, key []byte, typeName string) {
 		if err == nil && n.owns(string(key)) {
-			err = f.refuse(keyRef{db, string(key)}, typeReason+"module")
+			err = f.refuse(keyRef{db, string(key)}, typeReason+typeName)
 		}
 	}
 	buffer := staging.NewBuffer(kv.TypeSet)

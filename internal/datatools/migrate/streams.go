@@ -149,6 +149,9 @@ func (s *streamReader) readGroup(info respclient.Reply, added int64) error {
 		read = min(r.N, added)
 	}
 	ago := func(millis respclient.Reply) string {
+		if millis.N < 0 { // XNACK has released the entry, so it can be claimed at once
+			return "0"
+		}
 		return strconv.FormatInt(max(0, time.Now().UnixMilli()-millis.N), 10)
 	}
 	err := s.emit(rdb.RowGroup, group, info.Field("last-delivered-id").Text, strconv.FormatInt(read, 10), "0", "0")

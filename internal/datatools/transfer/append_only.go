@@ -100,13 +100,35 @@ func (r *replay) dropOmitted(commands [][]string) (kept [][]string) {
 	return kept
 }
 
+// runBatch runs commands, and replaces those that the store lacks.
 func (r *replay) runBatch(c *respclient.Conn, batch [][]string) error {
+	var ready [][]string
+	for _, words := range batch {
+		switch strings.ToUpper(words[0]) {
+		case "XCFGSET", "XIDMPRECORD": // the records of idempotent producers are left out, as from a dump
+		case "XNACK":
+			err := r.runPipeline(c, ready)
+			if err != nil {
+				return err
+			}
+			ready, err = translateRelease(c, words)
+			if err != nil {
+				return fmt.Errorf("%s can't be replayed: %w", nameCommand(words), err)
+			}
+		default:
+			ready = append(ready, words)
+		}
+	}
+	return r.runPipeline(c, ready)
+}
+
+func (r *replay) runPipeline(c *respclient.Conn, batch [][]string) error {
 	var commands respclient.Pipeline
 	for _, words := range batch {
 		if name := strings.ToUpper(words[0]); readsClock(name, words[1:]) {
 			return fmt.Errorf("%s can't be replayed, because its effect depends on the time", nameCommand(words))
 		} else if name == "XADD" || name == "XTRIM" {
-			words, _ = dump.DropTrimLimit(words)
+			words, _ = dump.DropSpentOptions(words)
 		}
 		commands.Add(words...)
 	}

@@ -134,6 +134,9 @@ func (in *input) verify(ctx context.Context, visit func(*dump.Record) error) (du
 		for _, name := range slices.Sorted(maps.Keys(skipped.Keys)) {
 			kinds = append(kinds, fmt.Sprintf("%s: %d", name, skipped.Keys[name]))
 		}
+		for _, t := range skipped.ModuleTypes {
+			kinds = append(kinds, fmt.Sprintf("%d of type %s such as %s", t.Keys, t.Name, t.Example))
+		}
 		others := "it has keys of types that the store does not support (" + strings.Join(kinds, ", ") + ")"
 		if in.StringsOnly {
 			others = "it has keys that are not strings (" + strings.Join(kinds, ", ") + ")"

@@ -92,7 +92,7 @@ func DecodePayload(payload []byte, maxString int64, pace Pace) (*Record, error) 
 	}
 	code := d.readByte()
 	t, known := d.lookUpType(code)
-	if !known || t.unsupported != "" {
+	if !known {
 		return nil, fmt.Errorf("the type %d is not supported", code)
 	}
 	d.pace = pace

@@ -12,7 +12,7 @@ import (
 // Reader reads a dump of Redis or Valkey. The data of modules is skipped and counted.
 type Reader struct {
 	// OnSkip, unless nil, is called for each key that holds the value of a module.
-	OnSkip func(db int, key []byte)
+	OnSkip func(db int, key []byte, typeName string)
 
 	decoder
 	skipped   Skipped
@@ -139,15 +139,13 @@ func (d *Reader) beginKey(code byte) bool {
 	switch {
 	case code == typeModuleRC:
 		d.fail("a module's value has the format of the release candidates of Redis 4.0, which only that module can read")
+	case code == typeModule:
+		d.skipModuleKey()
+	case !d.valkey && unreadableTypes[code] != "":
+		key := d.readBytes(nil)
+		d.fail("the key %.60q in database %d is %s, which this dsctl can't read", key, d.record.DB, unreadableTypes[code])
 	case !known:
 		d.fail("a key has the unknown type %d: the file (%s format %d) is newer than this dsctl, or corrupt", code, writer, d.version)
-	case t.unsupported != "":
-		d.record.Key = d.readBytes(d.record.Key)
-		if d.skipLayout(t.layout); d.OnSkip != nil {
-			d.OnSkip(d.record.DB, d.record.Key)
-		}
-		d.skipped.Keys[t.unsupported]++
-		d.record.Expiry = 0
 	default:
 		d.record.Key = d.readBytes(d.record.Key)
 		d.beginValue(t)

@@ -52,4 +52,6 @@ type Skipped struct {
 	Keys       map[string]int64 `json:"skipped-keys,omitempty"`        // by type
 	Functions  int64            `json:"skipped-functions,omitempty"`   // libraries of FUNCTION LOAD
 	ModuleData int64            `json:"skipped-module-data,omitempty"` // modules' global state, and their metadata on keys
+
+	ModuleTypes []ModuleType `json:"-"` // the first maxModuleTypes types of the modules' keys
 }

@@ -14,6 +14,7 @@ const (
 	streamCounters               // Redis 7.0: entries added and read, the highest deleted ID
 	streamActiveTimes            // Redis 7.2
 	streamProducers              // Redis 8.6: the IDs of idempotent producers, which the store has no use for
+	streamReleased               // Redis 8.8: pending entries that XNACK has taken from their consumers
 )
 
 // The flags of an entry in a node of a stream.
@@ -186,8 +187,10 @@ func (m *memberDecoder) readGroup(format int, lastID StreamID) {
 		row := AppendWord(AppendWord(m.member.Row.Reset(RowPending), s.group).AppendID(id), "")
 		m.emitRow(row.AppendNumbers(m.readTime(), int64(m.readCount())))
 	})
+	hasUnnamed := false
 	for n := m.readCount(); n > 0 && m.err == nil; n-- {
 		s.consumer = m.readNextName("consumer", s.consumer)
+		hasUnnamed = hasUnnamed || len(s.consumer) == 0
 		seen := m.readTime()
 		active := seen
 		if format >= streamActiveTimes {
@@ -199,8 +202,26 @@ func (m *memberDecoder) readGroup(format int, lastID StreamID) {
 			m.emitRow(m.beginConsumerRow(RowOwned).AppendID(id))
 		})
 	}
+	if format >= streamReleased {
+		m.readReleased(&unowned, hasUnnamed)
+	}
 	if unowned != (idSet{}) {
 		m.fail("the pending entries of the group %.40q differ from those of its consumers", s.group)
+	}
+}
+
+// readReleased reads the IDs that XNACK has released, which are in the order of their release. The store and
+// older formats need an owner for each, so they go to the consumer "", which Redis' XPENDING shows for them.
+func (m *memberDecoder) readReleased(unowned *idSet, consumerExists bool) {
+	m.stream.consumer = nil
+	n := m.readCount()
+	if n > 0 && !consumerExists {
+		m.emitRow(m.beginConsumerRow(RowConsumer).AppendNumbers(0, 0, 0))
+	}
+	for ; n > 0 && m.err == nil; n-- {
+		id := m.readRawID()
+		unowned.add(id, -1)
+		m.emitRow(m.beginConsumerRow(RowOwned).AppendID(id))
 	}
 }
 

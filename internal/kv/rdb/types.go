@@ -14,11 +14,11 @@ type keyType struct {
 	read         func(*memberDecoder) // reads the whole collection, or one repetition of its layout
 	packed       bool                 // a repetition may hold any number of members
 	fieldsExpire bool
-	unsupported  string // the name of a type that the store lacks
 }
 
 const (
-	typeModuleRC   = 6  // has no length and no markers, so it cannot be skipped
+	typeModuleRC   = 6 // has no length and no markers, so it cannot be skipped
+	typeModule     = 7
 	lastSharedType = 21 // highest type code on which Redis and Valkey agree
 )
 
@@ -54,8 +54,13 @@ var types = map[byte]keyType{
 	19: {layout: "(ss)llllllll(slll(gel)(se(g)))", kind: kv.TypeStream, read: streamReader(streamCounters)},
 	21: {layout: "(ss)llllllll(slll(gel)(see(g)))", kind: kv.TypeStream, read: streamReader(streamActiveTimes)},
 	26: {layout: "(ss)llllllll(slll(gel)(see(g)))ll(s(sll))ll", kind: kv.TypeStream, read: streamReader(streamProducers)},
-	7:  {layout: "lm", unsupported: "module's value"},
+	27: {layout: "(ss)llllllll(slll(gel)(see(g))(g))ll(s(sll))ll", kind: kv.TypeStream, read: streamReader(streamReleased)},
 }
+
+// unreadableTypes names the types of Redis that can neither be read nor skipped.
+var unreadableTypes = map[byte]string{28: "an array", 29: templateHash, 30: templateHash, 31: templateHash, 32: templateHash}
+
+const templateHash = "a hash with a template"
 
 // metadataLayouts has the layout of each opcode that can occur between keys.
 var metadataLayouts = map[byte]layout{

@@ -83,12 +83,13 @@ type comparison struct {
 	dangling bool // the journal would replace a collection by one whose pages no server has
 	fenced   bool
 	meta     rows.Meta
+	flushed  map[kv.DB]kv.Version
 	history  hints.History      // only its adoption is set
 	newer    map[string]kv.Head // hinted collections that are newer than the servers', by row key without the kind
 }
 
 func newComparison(servers serverFiles) *comparison {
-	return &comparison{servers: servers, newer: map[string]kv.Head{}}
+	return &comparison{servers: servers, flushed: map[kv.DB]kv.Version{}, newer: map[string]kv.Head{}}
 }
 
 func (c *comparison) addRow(key, value []byte) error {
@@ -104,6 +105,9 @@ func (c *comparison) addRow(key, value []byte) error {
 	case rows.ValueRows:
 		head, found := c.newer[string(key[1:])]
 		c.dangling = c.dangling || found && c.servers.lacksPages(head, value)
+	case rows.FlushRows:
+		row := rows.ReadRow(key, value)
+		c.flushed[row.DB] = row.Hint.Flushed
 	case rows.MetaKey[0]:
 		c.meta, _ = rows.DecodeMeta(value)
 	case rows.AdoptedKey[0]:
@@ -145,11 +149,21 @@ func (c *comparison) judgeAge(id journal.Identity) journalAge {
 		case seen.Cluster.IsZero() || seen.Epoch < adopted.Epoch:
 		case !slices.Contains([]kv.ID{id.Journal, adopted.Journal}, seen.Journal) || seen.Epoch > epoch:
 			return journalUnknown
-		case seen.JournalSequence > c.meta.Seq:
+		case seen.JournalSequence > c.meta.Seq || c.lacksFlush(server):
 			age = journalEarlier
 		}
 	}
 	return age
+}
+
+// lacksFlush reports whether a server knows a flush that the journal does not.
+func (c *comparison) lacksFlush(server replica.Store) bool {
+	for db := range kv.DB(server.Identity().Geometry.Databases) {
+		if c.flushed[db].Less(server.Flushed(db)) {
+			return true
+		}
+	}
+	return false
 }
 
 // errCompared ends a comparison early.

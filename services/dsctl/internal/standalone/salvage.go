@@ -12,6 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/frontend/respserver"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/ops/config"
@@ -138,8 +139,24 @@ func (s *salvage) lostRecords(c *comparison, id journal.Identity) bool {
 	return id.Geometry.Duplication == 0 && (c.behind || s.hasGaps())
 }
 
-var errPasswordUnknown = errors.New("a part of the router's journal is unreadable, and may have held a password that " +
+var errPasswordUnknown = errors.New("a part of the router's journal is lost, and may have held a password that " +
 	"CONFIG SET or ACL SETUSER had set: add --requirepass (DS_REQUIREPASS) for this start, and then check ACL LIST")
+
+// protectPort puts the configured password into effect if the staged journal may have lost a stored one.
+func (s *salvage) protectPort(staged string, age journalAge) error {
+	wasProtected := exists(passwordMarker(&s.settings))
+	var inDoubt bool
+	err := journal.EditSettings(staged, func(stored map[string]string) {
+		inDoubt = age == journalUnknown || age == journalEarlier && wasProtected && !respserver.HasStoredPassword(stored)
+		if inDoubt {
+			respserver.OverrideStoredPassword(stored)
+		}
+	})
+	if inDoubt && s.settings.Password == "" {
+		return errPasswordUnknown
+	}
+	return err
+}
 
 // stageNodes writes the directories that replace the damaged ones.
 func (s *salvage) stageNodes(ctx context.Context) error {
@@ -158,17 +175,17 @@ func (s *salvage) stageNodes(ctx context.Context) error {
 		return err
 	}
 	age := c.judgeAge(id)
+	if !whole {
+		age = journalUnknown
+	}
+	if err := s.protectPort(staged, age); err != nil {
+		return err
+	}
 	loss := readPendingLoss(&s.settings)
 	switch {
-	case !whole || age == journalUnknown:
+	case age == journalUnknown:
 		loss = "A part of the router's journal was unreadable: the last transactions may be incomplete, and users, settings " +
 			"and functions may be missing or outdated."
-		if s.settings.Password == "" {
-			return errPasswordUnknown
-		}
-		if err := journal.EditSettings(staged, respserver.OverrideStoredPassword); err != nil {
-			return err
-		}
 	case s.lostRecords(c, id):
 		loss = "The server's files lacked acknowledged writes, because they were damaged, or copied while the store ran."
 	case age == journalEarlier:
@@ -177,7 +194,8 @@ func (s *salvage) stageNodes(ctx context.Context) error {
 	}
 	serversAreEmpty := geometry == placement.Geometry{}
 	needsComparison := id.Geometry.Duplication == 0 && (s.hasGaps() || c.replaced || serversAreEmpty)
-	if needsComparison && s.prefersDump(ctx) {
+	wasRunning := age != journalCurrent || c.meta.Ceiling == rows.Running
+	if needsComparison && s.prefersDump(ctx, wasRunning) {
 		return s.stageDump(ctx, id.Geometry)
 	}
 	s.log.Warn("salvaged the volume from the store's own files", zap.String("loss", cmp.Or(loss, "none")))

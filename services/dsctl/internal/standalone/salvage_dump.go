@@ -28,13 +28,17 @@ type dumpComparison struct {
 }
 
 // favorsDump reports whether the dump's age is the lesser loss. It is not if the store has outgrown the dump.
-func (c dumpComparison) favorsDump() bool {
-	const toleratedPercent = 1
-	lostMuch := c.damaged > 0 || 100*c.absent > toleratedPercent*c.dumped
+// A copy of a running volume lacks the busiest keys, so there a few absent keys matter.
+func (c dumpComparison) favorsDump(wasRunning bool) bool {
+	tolerated := c.dumped / 100
+	if wasRunning {
+		tolerated = 0
+	}
+	lostMuch := c.damaged > 0 || c.absent > tolerated
 	return lostMuch && 2*c.dumped >= c.stored
 }
 
-func (s *salvage) prefersDump(ctx context.Context) bool {
+func (s *salvage) prefersDump(ctx context.Context, wasRunning bool) bool {
 	c, err := s.compareDump(ctx)
 	if err != nil {
 		s.log.Warn("the salvage can't use the dump", zap.Error(err))
@@ -42,7 +46,7 @@ func (s *salvage) prefersDump(ctx context.Context) bool {
 	}
 	s.log.Warn("compared the store's files with the dump", zap.Int64("keys", c.stored), zap.Int64("keys_in_dump", c.dumped),
 		zap.Int64("only_in_dump", c.absent), zap.Int64("damaged_collections", c.damaged))
-	return c.favorsDump()
+	return c.favorsDump(wasRunning)
 }
 
 // compareDump reads the whole dump, and so verifies it.

@@ -83,6 +83,7 @@ func Run(ctx context.Context, settings config.Standalone, log *zap.Logger, start
 		return started(ctx, s)
 	})
 	group.Go(func() error { return s.Wait(ctx) })
+	group.Go(func() error { return s.maintainPasswordMarker(ctx) })
 	for _, node := range s.servers {
 		group.Go(func() error { return node.Wait(ctx) })
 	}

@@ -1,0 +1,42 @@
+package standalone
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/ops/config"
+	"github.com/distributedstorage/ds/internal/sys/secret"
+)
+
+// passwordMarker returns the path of an empty file that exists while clients need a password. A journal that has
+// lost its end looks like an earlier copy, so a salvage needs evidence from outside the journal.
+func passwordMarker(s *config.Standalone) string {
+	return filepath.Join(s.Data, serverDir(0), "password-required")
+}
+
+// maintainPasswordMarker updates the marker every second, and when ctx ends.
+func (s *Store) maintainPasswordMarker(ctx context.Context) error {
+	ticker := time.NewTicker(time.Second)
+	defer ticker.Stop()
+	for ctx.Err() == nil {
+		select {
+		case <-ctx.Done():
+		case <-ticker.C:
+		}
+		s.updatePasswordMarker()
+	}
+	return nil
+}
+
+// updatePasswordMarker ignores errors, such as a full disk, because the next call tries again.
+func (s *Store) updatePasswordMarker() {
+	path := passwordMarker(&s.settings)
+	required, marked := s.RequiresPassword(), exists(path)
+	if required && !marked {
+		_ = secret.Replace(path, "")
+	} else if marked && !required && s.Ready() == nil { // otherwise the journal may be outdated
+		_ = os.Remove(path)
+	}
+}

@@ -74,7 +74,7 @@ func (s *Standalone) loadDirectives(f *validator, list []redisconf.Directive) {
 	if i >= 0 && f.text["config"] == "" {
 		f.text["config"], list = list[i].Args[0], slices.Concat(list[:i], list[i+1:])
 	}
-	s.Redis, f.reserved = s.applyDirectives(f, list).Files, s.Memory/2
+	s.Redis = s.applyDirectives(f, list).Files
 	if dir := s.Redis.Dir; dir != "" {
 		if _, err := os.Stat(dir); f.given["data"] {
 			f.warn("data", "overrides dir %s", dir)
@@ -92,6 +92,8 @@ func (s *Standalone) loadDirectives(f *validator, list []redisconf.Directive) {
 	if home, err := os.UserHomeDir(); err == nil && strings.HasPrefix(f.text["data"], "~/") {
 		f.text["data"] = home + f.text["data"][1:]
 	}
+	s.Memory = f.processMemory()
+	f.reserved = s.Memory / 2
 	for _, flag := range []string{"routers", "member"} {
 		if f.text[flag] != "" {
 			f.warn(flag, "has no effect on a store in one process")

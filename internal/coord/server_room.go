@@ -207,8 +207,7 @@ func (k *roomKeeper) admit(in *step.Input) bool {
 	if k.delaysWrites() {
 		return false
 	}
-	k.peers.Demand.Memory += demand.Memory
-	k.peers.Demand.Disk += demand.Disk
+	k.peers.AddDemand(demand)
 	return true
 }
 

@@ -37,17 +37,20 @@ type TombstoneGC struct {
 	// Restored is the partitions with hints from before startup. Some of those may have been cleared
 	// without the journal recording it: see collectPartition.
 	Restored reqtable.PartitionSet
-	// UrgentRecords is the number of records on a server that needs the room of its garbage now, or 0.
-	UrgentRecords uint64
+
+	urgentRecords uint64 // see SetUrgency
 }
 
-func (f *TombstoneGC) isUrgent() bool { return f.UrgentRecords > 0 }
+// SetUrgency takes the number of records on a server that needs the room of its garbage now, or 0.
+func (f *TombstoneGC) SetUrgency(records uint64) { f.urgentRecords = records }
+
+func (f *TombstoneGC) isUrgent() bool { return f.urgentRecords > 0 }
 
 func (f *TombstoneGC) partitionsPerTick() uint64 {
 	if !f.isUrgent() {
 		return gcPartitionsPerTick
 	}
-	return max(gcPartitionsPerTick, urgentRecordsPerTick*kv.Partitions/f.UrgentRecords)
+	return max(gcPartitionsPerTick, urgentRecordsPerTick*kv.Partitions/f.urgentRecords)
 }
 
 // beginGCRound makes the starting sweep look for garbage, if a round is due. Such a sweep's digests must be

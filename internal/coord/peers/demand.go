@@ -14,6 +14,12 @@ func (d *Demand) Lower(memory, disk int64) {
 	d.Disk = min(d.Disk, disk)
 }
 
+// AddDemand counts a write that is about to start.
+func (c *Peers) AddDemand(d Demand) {
+	c.Demand.Memory += d.Memory
+	c.Demand.Disk += d.Disk
+}
+
 // CountedDemand returns the part of Peers.Demand that preceded the server's latest figures.
 func (s *Server) CountedDemand() Demand { return s.counted.demand }
 

@@ -12,9 +12,14 @@ const (
 	UseRedis   DataChoice = "redis"
 )
 
-func (s *Standalone) useDataRow() Setting {
-	return Setting{flag: "use-data", value: choice(&s.UseData, UseNeither, UseStore, UseRedis), initial: string(UseNeither),
-		help: "The data to serve if Redis' files were replaced while the store was stopped: store or redis. The other data is kept. ask prevents the start."}
+func (s *Standalone) redisFileRows() []Setting {
+	return []Setting{
+		{flag: "use-data", value: choice(&s.UseData, UseNeither, UseStore, UseRedis), initial: string(UseNeither),
+			help: "The data to serve if Redis' files were replaced while the store was stopped: store or redis. The other data is kept. ask prevents the start."},
+		// The default allows a clean exit before Docker kills the process, after 10 s.
+		{flag: "final-dump-seconds", value: number(&s.FinalDumpSeconds, 1, 86_400), initial: "8",
+			help: "How long a stop may take for its dump, {range}. Keep it below the container's grace period."},
+	}
 }
 
 // saveRow returns the CONFIG parameter save, which is fixed unless the store keeps Redis' files up to date.

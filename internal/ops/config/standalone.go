@@ -18,6 +18,8 @@ type Standalone struct {
 	Redis   redisconf.Files
 	UseData DataChoice
 
+	FinalDumpSeconds int64 // how long a stop may take for its dump
+
 	Salvage bool // recover a damaged volume before the start
 }
 
@@ -42,7 +44,7 @@ func (p StandaloneProgram) Parse(args []string, out io.Writer) (Standalone, Comm
 		help: "Recover what is readable from a damaged data directory, or from a copy that was made while the store ran. The original files are kept. It changes nothing in a healthy directory."})
 	s.KeepsRedisFiles = p.KeepsRedisFiles
 	if p.KeepsRedisFiles {
-		rows = append(rows, s.useDataRow())
+		rows = append(rows, s.redisFileRows()...)
 	}
 	for i := range rows {
 		row := &rows[i]

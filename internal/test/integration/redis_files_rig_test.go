@@ -52,7 +52,8 @@ func (v *sharedVolume) startRedis() bool {
 func (v *sharedVolume) startStore(args ...string) bool {
 	program := filepath.Join(v.t.TempDir(), "redis-server")
 	require.NoError(v.t, os.Symlink(binaries.Dsctl, program))
-	return v.start(program, append(args, "--ops", testbed.FreePort().String(), "--table-budget", "8MiB")...)
+	args = append(args, "--ops", testbed.FreePort().String(), "--table-budget", "8MiB", "--final-dump-seconds", "600")
+	return v.start(program, append(args, "--databases", "2")...) // a dump scans each database
 }
 
 func (v *sharedVolume) expect(condition bool, what string) {

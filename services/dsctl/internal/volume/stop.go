@@ -11,9 +11,6 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/resp"
 )
 
-// stopTimeout ends the final dump in time for a clean exit before Docker kills the process, after 10 s.
-const stopTimeout = 8 * time.Second
-
 // withoutDump is the consequence of a stop without a final dump.
 const withoutDump = "the store keeps every write, but Redis on this volume would have only the last dump, " +
 	"or with appendonly yes refuse to start"
@@ -25,7 +22,7 @@ type stopRequest struct {
 
 // RequestStop makes Finish write the final dump. The cause may be a resp.Shutdown.
 func (k *Keeper) RequestStop(cause error) {
-	k.stop = &stopRequest{deadline: time.Now().Add(stopTimeout)}
+	k.stop = &stopRequest{deadline: time.Now().Add(time.Duration(k.settings.FinalDumpSeconds) * time.Second)}
 	errors.As(cause, &k.stop.Shutdown)
 }
 
@@ -57,7 +54,7 @@ func (k *Keeper) writeFinalFiles() error {
 	} else if k.stop.NoSave {
 		return errors.New("a client has sent SHUTDOWN NOSAVE")
 	}
-	ctx, cancel := context.WithDeadlineCause(context.Background(), k.stop.deadline, errors.New("the stop has taken "+stopTimeout.String()))
+	ctx, cancel := context.WithDeadlineCause(context.Background(), k.stop.deadline, errors.New("--final-dump-seconds have passed"))
 	defer cancel()
 	if k.stop.Save {
 		ctx = context.WithoutCancel(ctx)

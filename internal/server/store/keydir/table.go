@@ -19,6 +19,9 @@ const (
 	// without copying.
 	chunkSize = 1 << chunkBits
 	chunkBits = 15
+	// A table below maxCopiedSize grows by copying. All tables grow at the same pace, so larger copies would
+	// leave megabytes of partly used spans in the heap.
+	maxCopiedSize = 8 << 10
 )
 
 // table holds the records of one database in one partition.
@@ -95,7 +98,7 @@ func (t *table) insert(i int, hash kv.Hash, key []byte, expires bool) int {
 // addRecord appends a record with only its key set, and returns its position.
 func (t *table) addRecord(key []byte, expires bool) int {
 	need := recordSize(key)
-	if !t.fits(need) && (t.size < chunkSize || t.dead > t.size/slackDivisor) {
+	if !t.fits(need) && (t.size < maxCopiedSize || t.dead > t.size/slackDivisor) {
 		t.compact(need)
 	}
 	at := t.allocate(need, t.size/slackDivisor)

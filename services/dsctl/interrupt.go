@@ -64,7 +64,8 @@ func cancelOnHangup(ctx context.Context) context.Context {
 	if os.Getenv("DS_STOP_WITH_STDIN") == "" {
 		return ctx
 	}
-	// Such a dsctl shares the container of a router. If memory runs out, Linux should kill it and not the router.
+	// Such a dsctl shares the container of a router. If memory runs out, Linux should kill it and not the
+	// router.
 	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0)
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
@@ -76,7 +77,8 @@ func cancelOnHangup(ctx context.Context) context.Context {
 
 // A command that reads its data from standard input can't take the end of that for an interruption. So
 // deploy/dsctl runs "dsctl interrupt" in the same container, which creates a file. The command removes the
-// file once it has canceled its work. Unlike a signal, the file also reaches a command that is still starting.
+// file once it has canceled its work. Unlike a signal, the file also reaches a command that is still
+// starting.
 const (
 	requestPoll = 20 * time.Millisecond
 	// requestPatience is the time after which a command that has not removed the file counts as ended.

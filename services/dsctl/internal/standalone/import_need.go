@@ -15,7 +15,7 @@ const (
 	// A survey's estimate is within 1/surveyError of the truth.
 	surveyError = 32
 	// The process needs baseBytes, and holds valueCopies of a value on its way to the disk.
-	baseBytes, valueCopies = 22 << 20, 3.25
+	baseBytes, valueCopies = 31 << 20, 3.25
 )
 
 // importNeed is the memory that an import needs.

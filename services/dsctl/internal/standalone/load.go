@@ -27,8 +27,8 @@ import (
 // entries which the replayed commands deliver count as idle for that long.
 const replayClockLag = 20 * 365 * 24 * time.Hour
 
-// loadPrivately creates a store with the source's data in dir. If the keys do not fit, a cache leaves some out.
-// The store's own eviction can't do that: later commands would rebuild a part of an evicted value.
+// loadPrivately creates a store with the source's data in dir. If the keys do not fit, a cache leaves some
+// out. The store's own eviction can't do that: later commands would rebuild a part of an evicted value.
 func loadPrivately(ctx context.Context, real config.Standalone, from source, dir string, log *zap.Logger) error {
 	log.Warn("importing the data of a Redis; clients can connect afterwards")
 	wall := time.Now
@@ -80,13 +80,14 @@ func loadPrivately(ctx context.Context, real config.Standalone, from source, dir
 
 var errKeyMemory = errors.New("the memory for keys is full")
 
-// loadKeys is one attempt to load the source. Its store has the sizes of the real one, but none of its ports, users,
-// renamed commands or eviction.
+// loadKeys is one attempt to load the source. Its store has the sizes of the real one, but none of its ports,
+// users, renamed commands or eviction.
 func loadKeys(ctx context.Context, real config.Standalone, from source, dir string, wall func() time.Time,
 	omits func([]byte) bool, log *zap.Logger) error {
 	private := config.Standalone{Router: config.DefaultRouter(), Memory: real.Memory}
 	private.Core, private.MaxKey, private.RequestBytes = real.Core, real.MaxKey, real.RequestBytes
 	private.Clients, private.Servers, private.SecretFile = "127.0.0.1:0", "127.0.0.1:0", real.SecretFile
+	private.Core.HotBytes = min(real.Core.HotBytes, real.Memory/512) // an import reads little
 	private.Data, private.Password = dir, rand.Text()
 	s := newStore(private, router.Config{Wall: wall, Log: log.WithOptions(zap.IncreaseLevel(zap.ErrorLevel))})
 	defer s.stopNodes()
@@ -110,7 +111,8 @@ func loadKeys(ctx context.Context, real config.Standalone, from source, dir stri
 	return err
 }
 
-// lacksKeyMemory reports whether a server's memory for keys is full. It waits for the heartbeat that shows that.
+// lacksKeyMemory reports whether a server's memory for keys is full. It waits for the heartbeat that shows
+// that.
 func (s *Store) lacksKeyMemory(ctx context.Context) bool {
 	const fullPermille, wait = 950, 3 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, wait)

@@ -19,21 +19,22 @@ const (
 	minServerMemory = 32 << 20
 	// Up to maxSmall, imported keys may get a larger share, because such a container was sized for a Redis.
 	maxSmall memoryPlan = 256 << 20
-	// Beside its keys, a busy store needs workingBytes. The process that writes a dump, and the program's code,
-	// need dumpBytes.
+	// Beside its keys, a busy store needs workingBytes. The process that writes a dump, and the program's
+	// code, need dumpBytes.
 	workingBytes, dumpBytes = 22 << 20, 17 << 20
 )
 
 // usualKeyBytes returns the memory for keys, above which the servers refuse new ones.
 func (m memoryPlan) usualKeyBytes() int64 { return max(int64(m/4), minServerMemory/2) }
 
-// maxKeyBytes replaces usualKeyBytes after an import of many keys. Other stores keep the difference for requests.
+// maxKeyBytes replaces usualKeyBytes after an import of many keys. Other stores keep the difference for
+// requests.
 func (m memoryPlan) maxKeyBytes() int64 {
 	return max(m.usualKeyBytes(), int64(min(min(m, maxSmall)*7/16, m-workingBytes-dumpBytes)))
 }
 
-// importBytes returns the memory that imported keys may take. A server opens a volume that exceeds its limit by
-// a quarter, which leaves room for the last batch of writes.
+// importBytes returns the memory that imported keys may take. A server opens a volume that exceeds its limit
+// by a quarter, which leaves room for the last batch of writes.
 func (m memoryPlan) importBytes() int64 {
 	if m.maxKeyBytes() == m.usualKeyBytes() {
 		return m.usualKeyBytes()
@@ -41,8 +42,8 @@ func (m memoryPlan) importBytes() int64 {
 	return m.maxKeyBytes() * 39 / 32
 }
 
-// cacheBytes returns the server.Config.CacheBytes of each server. Keys displace the caches, so these do not grow
-// with the share of the keys.
+// cacheBytes returns the server.Config.CacheBytes of each server. Keys displace the caches, so these do not
+// grow with the share of the keys.
 func (m memoryPlan) cacheBytes(servers int) int64 {
 	limits := quota.New(nil, "", int64(m)/2/int64(servers), nil)
 	if limits.MaxCacheBytes() <= 0 {
@@ -54,8 +55,8 @@ func (m memoryPlan) cacheBytes(servers int) int64 {
 // windowBytes limits the writes that an import has in progress.
 func (m memoryPlan) windowBytes() int { return int(m / 128) }
 
-// heapBytes returns the least limit with which the garbage collector does not run all the time. It allows for the
-// runtime's own memory, fragmentation and some garbage.
+// heapBytes returns the least limit with which the garbage collector does not run all the time. It allows for
+// the runtime's own memory, fragmentation and some garbage.
 func (m memoryPlan) heapBytes(live int64) int64 {
 	const runtimeBytes = 7 << 20
 	return min(live+live/16+runtimeBytes+int64(m/32), int64(m-dumpBytes))

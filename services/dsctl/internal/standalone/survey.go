@@ -27,7 +27,8 @@ const (
 	// maxUndecided limits the keys that wait for the command that gives them a TTL.
 	maxUndecided = 1 << 12
 	pinnedBits   = 1 << 22
-	// A collection of more than smallCollectionBytes has pages, whose keys take about 1/pageShare of its size.
+	// A collection of more than smallCollectionBytes has pages, whose keys take about 1/pageShare of its
+	// size.
 	smallCollectionBytes, pageShare = 16 << 10, 40
 )
 
@@ -46,8 +47,8 @@ type survey struct {
 	largestKey   string // has the longest string or member
 	largestBytes int64
 
-	// pinned is a bitmap of the names that must be imported: the policy protects them, or another key depends on
-	// them. A collision only keeps one more key.
+	// pinned is a bitmap of the names that must be imported: the policy protects them, or another key depends
+	// on them. A collision only keeps one more key.
 	pinned    [pinnedBits / 8]byte
 	undecided map[keyID]struct{} // were last written without a TTL
 }

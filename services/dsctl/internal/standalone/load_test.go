@@ -1,0 +1,62 @@
+package standalone
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+	"go.uber.org/zap"
+
+	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/ops/config"
+	"github.com/distributedstorage/ds/internal/router"
+	"github.com/distributedstorage/ds/internal/test/require"
+)
+
+func TestImportBeyondMemory(t *testing.T) {
+	const keys, future = 6000, "4000000000000"
+	name := func(i int) string { return fmt.Sprint(strings.Repeat("k", 4000), i) }
+	var log []byte
+	for i := range keys {
+		log = dump.AppendCommand(log, "SET", name(i), "1", "PXAT", future)
+	}
+	for i := range 50 {
+		log = dump.AppendCommand(log, "PERSIST", name(i))
+		log = dump.AppendCommand(log, "RENAME", name(50+i), name(keys+i))
+		log = dump.AppendCommand(log, "INCR", name(100+i))
+		log = dump.AppendCommand(log, "PEXPIREAT", name(100+i), future)
+	}
+	from := source{appendOnly: []string{require.WriteTempFile(t, string(log))}}
+	s := config.Standalone{Router: config.DefaultRouter(), Memory: 32 << 20}
+	s.Core.Geometry.Servers, s.Core.Geometry.Duplication = 1, 0
+	s.Clients, s.Servers, s.MaxKey = "127.0.0.1:0", "127.0.0.1:0", 8<<10
+	load := func() error {
+		s.Data = filepath.Join(t.TempDir(), importingDir)
+		return loadPrivately(t.Context(), s, from, s.Data, zap.NewNop())
+	}
+	require.ErrorContains(t, load(), "about 23 MiB", "raise the memory limit to 96 MiB")
+
+	s.Limit.Bytes, s.Limit.Policy = 1<<30, wire.OnlyVolatile|wire.LRU
+	require.NoError(t, load())
+	store := newStore(s, router.Config{Log: zap.NewNop()})
+	defer store.stopNodes()
+	require.NoError(t, store.startNodes(t.Context()))
+	store.AwaitInSync(t.Context())
+	client := redis.NewClient(&redis.Options{Addr: store.ClientsAddr(), ReadTimeout: -1})
+	defer client.Close()
+	counters := map[string]int{}
+	for i := range 50 {
+		require.Equal(t, client.Exists(t.Context(), name(i), name(keys+i)).Val(), 2)
+		counters[client.Get(t.Context(), name(100+i)).Val()]++
+	}
+	if counters[""] == 0 || counters["2"] == 0 || len(counters) != 2 {
+		t.Errorf("some counters should be evicted, and the others whole: %v", counters)
+	}
+
+	huge := dump.AppendCommand(nil, "SET", "huge", strings.Repeat("v", 8<<20))
+	from.appendOnly = []string{require.WriteTempFile(t, string(huge))}
+	require.ErrorContains(t, load(), `"huge"`, "raise the memory limit to 64 MiB")
+}

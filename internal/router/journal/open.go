@@ -66,7 +66,8 @@ func Open(dir string, o Options) (*Journal, error) {
 	if err == nil && !o.Group {
 		err = j.upgradeSettings(o.Alone)
 	}
-	if err = errors.Join(err, j.markFormat()); err != nil {
+	err = errors.Join(err, j.runUntilFailure(j.markFormat))
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("journal %s: %w", dir, err), j.Close())
 	}
 	return j, nil

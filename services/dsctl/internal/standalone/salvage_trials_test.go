@@ -2,6 +2,7 @@ package standalone
 
 import (
 	"bytes"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -154,7 +155,12 @@ func TestTarOfRunningVolume(t *testing.T) {
 				if trial%4 >= 2 { // a start without the flag must not make matters worse
 					_ = copied.run(func(sampleSession) {})
 				}
-				require.NoError(t, copied.run(checkTarCopy, "--salvage"))
+				err := copied.run(checkTarCopy, "--salvage")
+				if errors.Is(err, errPasswordUnknown) { // tar has missed a new table of the journal
+					t.Log("the copy needs a password")
+					err = copied.run(checkTarCopy, "--salvage", "--requirepass="+samplePassword)
+				}
+				require.NoError(t, err)
 			})
 		}
 	}))

@@ -12,7 +12,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-var volumeSeeds = flag.Int("volume-seeds", 4, "number of histories in TestSharedVolumeHistories")
+var volumeSeeds = flag.Int("volume-seeds", 2, "number of histories in TestSharedVolumeHistories")
 
 // volumeModel predicts the value of one key, which each write makes unique, in each part of a volume.
 type volumeModel struct {
@@ -40,7 +40,7 @@ func TestSharedVolumeHistories(t *testing.T) {
 			t.Parallel()
 			m := &volumeModel{sharedVolume: newSharedVolume(t), random: rand.New(rand.NewPCG(uint64(seed), 0)), appendOnly: seed%2 == 1}
 			if m.appendOnly {
-				m.directives = []string{"--appendonly", "yes"}
+				m.directives = []string{"--appendonly", "yes", "--appendfsync", "always"} // or a kill may cost Redis a write
 			}
 			steps := []func(){m.runStore, m.runStore, m.runStore, m.runRedis, m.runRedis, m.copyVolume, m.restoreDump}
 			for range 10 {

@@ -76,7 +76,7 @@ func TestContainerUpgradeAndBack(t *testing.T) {
 	runStage("original", old)
 	runStage("upgraded", binaries)
 	runStage("downgraded", old)
-	runStage("upgraded-again", binaries)
+	runStage("returned", binaries)
 
 	archive := filepath.Join(dir, "archive")
 	for _, b := range []testbed.Binaries{old, binaries} {

@@ -27,6 +27,8 @@ const (
 	// Writes wait while less than 1/marginDivisor of a resource is free. The margin is for writes in flight.
 	marginDivisor     = 16
 	maxRoomWaitMillis = 5000
+	// After a wait of stuckMillis, dumps must release the tombstones that they hold.
+	stuckMillis = 500
 	// demandMillis is how long after a write the rules apply.
 	demandMillis = 1000
 
@@ -189,6 +191,11 @@ func (k *roomKeeper) isShort() bool {
 // delaysWrites reports whether the writes that admit has turned away must still wait.
 func (k *roomKeeper) delaysWrites() bool {
 	return k.waiting && k.isShort() && !k.base.Failed && k.base.Time.MonoMillis-k.waitingSince < maxRoomWaitMillis
+}
+
+// isStuck reports whether writes have waited long for garbage to be collected.
+func (k *roomKeeper) isStuck() bool {
+	return k.delaysWrites() && k.plan.collectFor > 0 && k.base.Time.MonoMillis-k.waitingSince >= stuckMillis
 }
 
 // admit reports whether a client's request may start, and if so counts its demand.

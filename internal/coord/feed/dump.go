@@ -50,6 +50,8 @@ type dump struct {
 	movingAt  int64 // when it was last seen not to wait for a barrier, in monotonic milliseconds
 }
 
+func (d *dump) holdsTombstones() bool { return !d.caughtUp || !d.Suspect.empty() }
+
 // serveDump handles step.DumpOpen and step.DumpRead.
 func (f *Feed) serveDump(in *step.Input, serving bool) {
 	reply := step.Reply{Code: command.OK, Conn: in.Conn, Tag: in.Tag}
@@ -107,6 +109,16 @@ func (f *Feed) failDump(d *dump, text string) {
 	f.dumpErrors[d.conn] = text
 }
 
+// FailHoldingDumps ends the dumps that hold tombstones. Call it when writes wait for that room (rule 9).
+func (f *Feed) FailHoldingDumps() {
+	for _, d := range slices.Clone(f.dumps) {
+		if d.holdsTombstones() {
+			f.failDump(d, changes.CodeNoDump+" a full server needs the room of the deleted keys that the dump holds")
+		}
+	}
+	f.holdForDumps()
+}
+
 // advanceDumps does the background work of the dumps, which share one limit for their backlogs.
 func (f *Feed) advanceDumps(serving bool) {
 	for i := 0; i < len(f.dumps); {
@@ -131,7 +143,7 @@ func (f *Feed) checkDump(d *dump, serving bool) string {
 		d.movingAt = now
 	}
 	silence := now - d.askedAt
-	holdsTombstones := !d.caughtUp || !d.Suspect.empty()
+	holdsTombstones := d.holdsTombstones()
 	switch {
 	case !serving:
 		return fault.NotServing.Text()

@@ -118,11 +118,9 @@ func (c *Healing) collectPartition(p kv.Partition, copies reqtable.Copies, count
 	}
 	// A restored hint may have been cleared without the journal recording it. Suppose that it is for
 	// version 1, and version 2 is the tombstone. If the replicas collected version 2, early correction
-	// would resurrect version 1. So nothing is collected until only writes in flight have hints.
-	if c.GC.Restored.Has(p) {
-		if c.Hints.LaggingCopies(p) != 0 {
-			return
-		}
+	// would resurrect version 1. So records from before the start stay until only writes in flight have
+	// hints. A later record has ended its key's restored hint, and a full server may need its room.
+	if c.GC.Restored.Has(p) && c.Hints.LaggingCopies(p) == 0 {
 		c.GC.Restored.Remove(p)
 	}
 	// The same could happen if a restart revives an outdated hint whose removal is not yet synced.
@@ -136,6 +134,9 @@ func (c *Healing) collectPartition(p kv.Partition, copies reqtable.Copies, count
 	}
 	horizon := c.History.GCHorizonOf(p)
 	c.assertHorizon(p, horizon)
+	if c.GC.Restored.Has(p) {
+		horizon.From = max(horizon.From, c.History.Began)
+	}
 	horizon.Expired = c.Work.Database.LimitExpiry(horizon.Expired)
 	c.Work.Expiries.NoteRemoved(horizon.Expired)
 	for i := range c.AllCopies(p).All() {

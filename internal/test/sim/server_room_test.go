@@ -6,6 +6,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
@@ -157,4 +158,49 @@ func TestFullServerKeepsHalfBesideOtherFiles(t *testing.T) {
 	s.expectKeys(70, 100)
 	s.setLimits(smallDisk)
 	s.mustWrite(200, command.Args{})
+}
+
+// The hints of the writes that filled the server outlast a restart, and wait for the room of deleted keys.
+func TestFullServerCollectsBesideRestoredHints(t *testing.T) {
+	s := newHarness(t, func(c *step.Config) {
+		c.Geometry, c.SweepMillis, c.GCIntervalMillis = placement.New(1, 0, 4), 1000, 1000
+	})
+	var keys []string
+	for i := 0; len(keys) < 2; i++ {
+		key := fmt.Sprint("key:", i)
+		if kv.HashKey(0, []byte(key)).Partition() == 0 {
+			keys = append(keys, key)
+		}
+	}
+	server, stored, hinted := s.Servers[0], keys[0], keys[1]
+	s.runCommand(command.Set, stored, []byte("v"), command.Args{})
+	s.Pass(1000)
+	server.Disk.Limits = serverdisk.Limits{Memory: 1, Disk: 1 << 30}
+	s.runCommand(command.Set, hinted, []byte("v"), command.Args{})
+	s.Pass(1000)
+	s.Router.Stop()
+	must(s.Router.Start())
+	s.Pass(3000)
+	if server.DurableHead(0, []byte(hinted)).Exists() {
+		t.Fatal("the full server has accepted a record")
+	}
+	s.runCommand(command.Del, stored, nil, command.Args{})
+	s.Pass(10_000)
+	if !server.DurableHead(0, []byte(hinted)).Exists() {
+		t.Errorf("the deletion has made no room for the hinted record: %+v", s.Router.Servers())
+	}
+}
+
+// The dump's backlog overflows, so it holds the tombstones of the evicted keys.
+func TestFullServerEndsDumpThatHoldsItsGarbage(t *testing.T) {
+	s := &smallCache{harness: newHarness(t, func(c *step.Config) {
+		c.Geometry, c.FeedBytes, c.HoldMillis = placement.New(1, 0, 4), 20_000, 1e9
+	})}
+	s.Limit = step.Limit{Bytes: 1 << 30, Policy: wire.LRU, Samples: 5}
+	s.setLimits(smallMemory)
+	s.mustWrite(150, command.Args{})
+	s.Router.Step(DumpRequest(step.DumpOpen))
+	for range 15 {
+		s.mustWrite(20, command.Args{})
+	}
 }

@@ -78,6 +78,8 @@ func (r *Rules) Admit(row *spec.Row, argv [][]byte) Refusal {
 			return Refusal{NoPermission, denied, object}
 		} else if row.Is(spec.ReadsAllKeys) && !r.User.ReadsAllKeys(row, argv) {
 			return Refusal{Reason: PatternDenied, Text: "NOPERM this command needs permission to read all keys (%R~*)"}
+		} else if row.Is(spec.NeedsAllKeys) && !r.User.AllowsAllKeys(row, argv, acl.Read|acl.Write) {
+			return Refusal{Reason: PatternDenied, Text: "NOPERM this command needs permission to read and write all keys (~*)"}
 		}
 	}
 	switch {

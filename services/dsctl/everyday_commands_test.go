@@ -69,6 +69,10 @@ func TestShutdownAndPermissions(t *testing.T) {
 			expectCLI(t, cli+"--user app -a pw halt", "! NOPERM")
 			expectCLI(t, cli+"--user app -a pw fetch", "! NOPERM")
 		}
+		for keys, want := range map[string]string{"%R~*": "! NOPERM", "%W~*": "! NOPERM", "%R~* %W~*": "! ERR No shutdown"} {
+			expectCLI(t, cli+"acl setuser app reset on >pw +@all "+keys, "OK")
+			expectCLI(t, cli+"--user app -a pw halt abort", want)
+		}
 		expectCLI(t, cli+"shutdown", "! ERR unknown command")
 		expectCLI(t, cli+"sync", "! ERR unknown command")
 		require.Equal(t, exchangeUntilClosed(t, addr, "SET k v", "HALT NOSAVE", "PING"), "+OK\r\n")

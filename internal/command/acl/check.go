@@ -88,10 +88,15 @@ func requiredAccess(flags string) (a Access) {
 // ReadsAllKeys reports whether a selector that allows the command may also read every key, as the patterns of
 // SORT require.
 func (u *User) ReadsAllKeys(c *spec.Row, argv [][]byte) bool {
-	readsAll := func(k keyPattern) bool { return k.pattern == all && k.access&Read != 0 }
+	return u.AllowsAllKeys(c, argv, Read)
+}
+
+// AllowsAllKeys reports whether a selector that allows the command also has this access to every key.
+func (u *User) AllowsAllKeys(c *spec.Row, argv [][]byte, a Access) bool {
+	coversAll := func(k keyPattern) bool { return k.pattern == all && k.access&a == a }
 	return slices.ContainsFunc(u.Selectors, func(s *Selector) bool {
 		reason, _ := s.check(c, argv)
-		return reason == Allowed && slices.ContainsFunc(s.keys, readsAll)
+		return reason == Allowed && slices.ContainsFunc(s.keys, coversAll)
 	})
 }
 

@@ -35,14 +35,16 @@ const (
 	Sorts        // has the options of SORT, whose patterns name further keys
 	NoData       // neither reads nor changes any state
 	OwnRequest   // cannot be part of an atomic step, so scripts cannot call it, although Redis' can
-	ReadsAllKeys // needs permission to read all keys, because it affects keys that it does not name
+	ReadsAllKeys // returns the values of any keys, without naming them
 	Polling      // is sent continuously by an archiver, and stores no value
+	NeedsAllKeys // affects every key, so the user must be allowed to read and write all
 )
 
 // flagNames is indexed by bit number.
 var flagNames = strings.Fields(`write readonly denyoom admin pubsub noscript blocking loading stale skip_monitor
 	skip_slowlog fast no_auth no_mandatory_keys no_async_loading no_multi movablekeys allow_busy
-	may_write channel channels patterns shard two_databases sorts no_data own_request reads_all_keys polling`)
+	may_write channel channels patterns shard two_databases sorts no_data own_request reads_all_keys polling
+	needs_all_keys`)
 
 // Reported returns the space-separated names of the flags that COMMAND reports.
 func (f Flags) Reported() string {

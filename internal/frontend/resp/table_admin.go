@@ -56,7 +56,7 @@ func adminCommands() []commandSpec {
 		{name: "save", exclusive: true, differs: needsBackupDir, run: serverFamily.run((*serverHandler).save)},
 		{name: "bgsave", exclusive: true, differs: needsBackupDir, run: serverFamily.run((*serverHandler).bgSave)},
 		{name: "bgrewriteaof", differs: "does nothing.", run: fixedStatus("Background append only file rewriting started")},
-		{name: "shutdown", exclusive: true, differs: "stops only a store in [one process](container.md), even if its last dump fails. The user must be allowed to read all keys.", run: serverFamily.run((*serverHandler).shutdown)},
+		{name: "shutdown", exclusive: true, differs: "stops only a store in [one process](container.md), even if its last dump fails. The user must be allowed to read and write all keys.", run: serverFamily.run((*serverHandler).shutdown)},
 		{name: "sync", exclusive: true, differs: "sends a dump for `redis-cli --rdb`, and closes the connection. The user must be allowed to read all keys. A replica is refused.", run: syncFamily.run((*syncHandler).sync)},
 		{name: "replconf", differs: "accepts only `capa` and `rdb-only`.", run: syncFamily.run((*syncHandler).replConf)},
 		{name: "wait", exclusive: true, inMulti: afterStep, differs: "reports whether the writes have reached a second disk; see [WAIT](guarantees.md#wait).", run: wait, render: renderWait},

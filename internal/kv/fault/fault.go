@@ -72,7 +72,7 @@ func (k Kind) Text() string {
 	case Unknown:
 		return "UNKNOWN the write may have happened"
 	case Corrupt:
-		return "ROTTEN the record is corrupt on every replica that responded"
+		return "ROTTEN the record is corrupt on every replica that responded; restore or delete the key, or start its server with --salvage to recover what is readable"
 	case NoSpace:
 		return "OOM no server of this key has free space for the record; nothing was done"
 	case NotServing:

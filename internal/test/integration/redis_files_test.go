@@ -111,3 +111,23 @@ func TestSharedVolumeAfterShutdown(t *testing.T) {
 	v.expect(v.startRedis(), "the files are complete once SHUTDOWN has returned")
 	v.expectValue("v")
 }
+
+func TestSharedVolumeKeepsTheDumpAfterALoss(t *testing.T) {
+	t.Parallel()
+	v := newSharedVolume(t)
+	v.expect(v.startStore(), "a start")
+	v.send("SET k first")
+	v.stop()
+	before := require.ReadFile(t, v.dumpPath())
+	require.NoError(t, os.RemoveAll(filepath.Join(v.dir, "server-0")))
+	v.expect(v.startStore("--use-data", "redis"), "a start")
+	v.expect(v.hasLogged("--use-data redis has imported nothing"), "a warning")
+	require.Eventually(t, "the loss", func() bool {
+		out, _ := exec.Command(binaries.Dsctl, "--addr", v.db.Options().Addr, "status").Output()
+		return strings.Contains(string(out), "Data was lost")
+	})
+	v.send("SET k second") // so the number of keys does not show the loss
+	v.stop()
+	kept := v.listKept("before-loss-*")
+	v.expect(len(kept) == 1 && string(require.ReadFile(t, kept[0])) == string(before), "the dump from before the loss is kept")
+}

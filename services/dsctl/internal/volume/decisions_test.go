@@ -15,26 +15,35 @@ import (
 func TestOriginOfADump(t *testing.T) {
 	r := &record{Dump: "last", Next: "next", SeedDump: "seed", Earlier: []checksum{"earlier"}, UnseenFrom: 100, Journal: "stopped"}
 	old, recent := DumpHeader{Created: time.Unix(99, 0)}, DumpHeader{Created: time.Unix(100, 0)}
+	late := DumpHeader{Created: time.Unix(1000, 0)}
 	for name, c := range map[string]struct {
 		found findings
 		want  origin
 	}{
-		"deleted":                   {findings{}, known},
-		"killed before the rename":  {findings{dump: "last"}, known},
-		"killed after the rename":   {findings{dump: "next"}, known},
-		"seed":                      {findings{dump: "seed", journal: "stopped"}, seed},
-		"job or release 0.4.0":      {findings{dump: "x", header: recent}, concurrent},
-		"copy of a running volume":  {findings{dump: "earlier", header: old, inode: 1}, concurrent},
-		"restored after a stop":     {findings{dump: "x", header: recent, journal: "stopped"}, replaced},
-		"restored after a kill":     {findings{dump: "earlier", header: recent}, replaced},
-		"old backup in a live copy": {findings{dump: "x", header: old, inode: 1}, replaced},
-		"Redis after a kill":        {findings{dump: "x", header: DumpHeader{recent.Created, true}}, replaced},
+		"deleted":                    {findings{}, known},
+		"killed before the rename":   {findings{dump: "last"}, known},
+		"killed after the rename":    {findings{dump: "next"}, known},
+		"seed":                       {findings{dump: "seed", journal: "stopped"}, seed},
+		"job or release 0.4.0":       {findings{dump: "x", header: recent}, concurrent},
+		"copy of a running volume":   {findings{dump: "earlier", header: old, inode: 1}, concurrent},
+		"restored after a stop":      {findings{dump: "x", header: recent, journal: "stopped"}, replaced},
+		"restored after a kill":      {findings{dump: "earlier", header: recent}, replaced},
+		"old backup in a live copy":  {findings{dump: "x", header: old, inode: 1}, replaced},
+		"taken long after a kill":    {findings{dump: "x", header: late}, replaced},
+		"later run of release 0.4.0": {findings{dump: "x", header: late, run: "next"}, concurrent},
+		"Redis after a kill":         {findings{dump: "x", header: DumpHeader{recent.Created, true}}, replaced},
 	} {
 		got := classifyDump(r, c.found)
 		if got != c.want {
 			t.Errorf("%s: origin %d, want %d", name, got, c.want)
 		}
 	}
+}
+
+func TestOriginOfADumpThatWasUnreadable(t *testing.T) {
+	r := &record{Dump: unreadable, Bytes: 50, Journal: "stopped"}
+	require.Equal(t, classifyDump(r, findings{dump: "x", dumpBytes: 50, journal: "stopped"}), concurrent)
+	require.Equal(t, classifyDump(r, findings{dump: "x", dumpBytes: 51, journal: "stopped"}), replaced)
 }
 
 func TestSchedule(t *testing.T) {
@@ -62,6 +71,8 @@ func TestSchedule(t *testing.T) {
 
 func TestTheLastAndTheLargestDumpStay(t *testing.T) {
 	require.Equal(t, fmt.Sprint(selectSurplus([]lossDump{{1, 5}, {2, 900}, {3, 7}, {4, 1}})), "[{1 5} {3 7}]")
+	const later = 2 * incidentMillis
+	require.Equal(t, fmt.Sprint(selectSurplus([]lossDump{{1, 900}, {2, 800}, {later, 700}, {later + 1, 1}})), "[{2 800}]")
 }
 
 func TestADamagedRecordIsNotBelieved(t *testing.T) {

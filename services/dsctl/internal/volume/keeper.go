@@ -74,9 +74,10 @@ func (k *Keeper) Begin(port *respserver.Server) {
 	k.port, k.externalDump = port, isExternal(k.dump)
 	k.sharesDump = os.SameFile(statFile(k.data), statFile(k.settings.BackupDir))
 	k.seen, k.backupTime = statFile(k.dump), port.Settings().BackupTime
-	k.start.logIgnoredFiles(k.log)
+	k.start.logIgnoredFiles(k.settings.UseData, k.log)
 	k.record = k.start.nextRecord()
 	k.record.Inode, k.record.UnseenFrom = readInode(k.router), time.Now().Unix()
+	k.record.Run = identifyRun(k.router)
 	k.takeOverFiles()
 	k.renewRecord()
 
@@ -125,8 +126,16 @@ func statFile(path string) os.FileInfo {
 	return info
 }
 
+// measureFile returns the size in a result of statFile.
+func measureFile(info os.FileInfo) int64 {
+	if info == nil {
+		return 0
+	}
+	return info.Size()
+}
+
 func (k *Keeper) renewRecord() {
-	k.record.Time = time.Now().Unix()
+	k.record.Time, k.record.Bytes = time.Now().Unix(), measureFile(k.seen)
 	if err := k.record.write(k.data); err != nil {
 		k.log.Warn("the record of Redis' files can't be written", zap.Error(err))
 	}

@@ -1,10 +1,9 @@
 package volume
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,12 +25,26 @@ func (k *Keeper) keepOriginalDump() error {
 		return nil
 	}
 	to := k.locateOriginal(k.dump, k.record.Dump)
-	if err := keepFile(k.dump, to); err != nil {
-		return err
+	isKept := k.record.Dump != unreadable && sumFiles(to) == k.record.Dump
+	if !isKept {
+		if err := keepFile(k.dump, to); err != nil {
+			return err
+		}
+		k.separateFromDump(to)
 	}
 	k.record.Own = true
 	k.log.Info("the dump that the start has found is kept", zap.String("file", to))
 	return nil
+}
+
+// separateFromDump replaces a link to the dump by a copy, because cp and redis-cli --rdb overwrite a file in
+// place. The link stays if the copy would take the space that the next dump needs.
+func (k *Keeper) separateFromDump(link string) {
+	const nextDumpFactor = 3
+	info := statFile(link)
+	if os.SameFile(info, statFile(k.dump)) && k.hasRoomFor((1+nextDumpFactor)*info.Size()) {
+		_ = copyFile(context.Background(), k.dump, link)
+	}
 }
 
 // placeMarker replaces the append-only files by the marker, and keeps those that Redis has written. Redis 7
@@ -85,24 +98,6 @@ func (p paths) ownsLog() bool {
 	return p.logDir != p.data && !isExternal(p.logFile) && !isExternal(p.logDir) && !slices.ContainsFunc(entries, isOthers)
 }
 
-// lossDump is a dump from before a mass deletion or a loss.
-type lossDump struct{ millis, keys int64 }
-
-const lossDumpFormat = "before-loss-%d-%d-keys.rdb"
-
-func (d lossDump) name() string { return fmt.Sprintf(lossDumpFormat, d.millis, d.keys) }
-
-// selectSurplus returns all dumps but the last and the largest, so that a store that is emptied every day does
-// not fill its disk. The oldest dump is first.
-func selectSurplus(dumps []lossDump) []lossDump {
-	if len(dumps) == 0 {
-		return nil
-	}
-	last := dumps[len(dumps)-1]
-	largest := slices.MaxFunc(dumps, func(a, b lossDump) int { return cmp.Compare(a.keys, b.keys) })
-	return slices.DeleteFunc(slices.Clone(dumps), func(d lossDump) bool { return d == last || d == largest })
-}
-
 // keepPrevious keeps the dump in place if its successor, which has that many keys, is no substitute for it.
 func (k *Keeper) keepPrevious(ctx context.Context, keys int64) error {
 	r := &k.record
@@ -116,38 +111,24 @@ func (k *Keeper) keepPrevious(ctx context.Context, keys int64) error {
 			r.Keys = 0
 			return context.Cause(ctx)
 		} else if damage != nil {
-			k.log.Error("the previous dump is corrupt", zap.String("file", k.dump), zap.Error(damage))
+			k.log.Error("the previous dump is corrupt or unreadable", zap.String("file", k.dump), zap.Error(damage))
 		}
 	}
+	now := time.Now().UnixMilli()
+	if err := k.followDecline(keys, now); err != nil {
+		return err
+	}
 	if r.Keys > 2*keys || r.Precious && r.Keys > 0 {
-		return k.keepLossDump(lossDump{time.Now().UnixMilli(), r.Keys})
+		return k.keepLossDump(k.dump, lossDump{now, r.Keys})
 	}
 	if r.Own {
 		return nil
 	}
 	to := filepath.Join(k.kept, "overwritten.rdb")
 	k.log.Warn("another program has written the dump while the store ran; it is not imported, but kept", zap.String("file", to))
-	return keepFile(k.dump, to)
-}
-
-func (k *Keeper) keepLossDump(newest lossDump) error {
-	var dumps []lossDump
-	entries, _ := os.ReadDir(k.kept)
-	for _, e := range entries {
-		var d lossDump
-		_, _ = fmt.Sscanf(e.Name(), lossDumpFormat, &d.millis, &d.keys)
-		if d.name() == e.Name() {
-			dumps = append(dumps, d)
-		}
+	err := keepFile(k.dump, to)
+	if errors.Is(err, fs.ErrPermission) { // a job that runs as root has written it
+		return renameDurably(k.dump, to)
 	}
-	to := filepath.Join(k.kept, newest.name())
-	if err := keepFile(k.dump, to); err != nil {
-		return err
-	}
-	k.log.Warn("keys were deleted or lost, so the previous dump is kept", zap.String("file", to))
-	var errs []error
-	for _, d := range selectSurplus(append(dumps, newest)) {
-		errs = append(errs, os.Remove(filepath.Join(k.kept, d.name())))
-	}
-	return errors.Join(errs...)
+	return err
 }

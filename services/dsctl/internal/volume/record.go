@@ -21,12 +21,15 @@ type record struct {
 	SeedDump, SeedLog checksum   // of the files that every start has found
 	Earlier           []checksum // of the dumps that were replaced since the start
 
+	Bytes    int64 // of Dump
 	Keys     int64 // in Dump; 0 = not counted
 	Own      bool  // the store has written Dump, or has kept it as an original
 	Precious bool  // keys were flushed or lost after Dump was written
 	Complete bool  // the store has stopped, and Dump has all its writes
 	Imported bool  // the files were imported, and have yet to be kept
 	OwnLog   bool  // the store has written Log
+
+	Decline decline
 
 	LossTime        int64 // of the latest known loss, as in status.Loss
 	StoreKeys, Time int64 // the size of the store at a time in Unix seconds
@@ -36,6 +39,8 @@ type record struct {
 	UnseenFrom int64
 	// Journal covers the names of the router's files at a clean stop. A start of any release changes them.
 	Journal checksum
+	// Run identifies the start that has written the record: see identifyRun.
+	Run string
 	// Inode is that of the router's directory. A copy of the volume has another.
 	Inode uint64
 }
@@ -83,4 +88,16 @@ func sumNames(dir string) checksum {
 		return nil
 	})
 	return sumText(strings.Join(names, "/"))
+}
+
+// identifyRun returns the name of the latest options file in the router's directory, or "". Pebble writes a new
+// one whenever it opens the journal.
+func identifyRun(dir string) (name string) {
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), "OPTIONS-") {
+			name = e.Name()
+		}
+	}
+	return name
 }

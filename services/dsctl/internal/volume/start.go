@@ -32,7 +32,9 @@ const (
 type findings struct {
 	dump, log, journal checksum
 	header             DumpHeader
+	dumpBytes          int64
 	inode              uint64
+	run                string
 }
 
 func classifyDump(r *record, f findings) origin {
@@ -45,11 +47,15 @@ func classifyDump(r *record, f findings) origin {
 		return known
 	case f.dump == r.SeedDump:
 		return seed
+	case r.Dump == unreadable && f.dumpBytes == r.Bytes && !f.header.ByRedis: // the start has changed its owner
+		return concurrent
 	case f.journal == r.Journal: // no store has run since a clean stop
 		return replaced
 	}
 	isEarlier, isCopy := slices.Contains(r.Earlier, f.dump), f.inode != r.Inode
-	isUnseen := !isEarlier && !f.header.ByRedis && f.header.Created.Unix() >= r.UnseenFrom
+	// A running store renews its record, unless it is of release 0.4.0.
+	isAfterKill := !isCopy && f.run == r.Run && f.header.Created.After(time.Unix(r.Time, 0).Add(2*recordInterval))
+	isUnseen := !isEarlier && !isAfterKill && !f.header.ByRedis && f.header.Created.Unix() >= r.UnseenFrom
 	if isUnseen || isEarlier && isCopy { // a copy of a running volume has its files from different moments
 		return concurrent
 	}
@@ -117,6 +123,7 @@ func Inspect(ctx context.Context, settings *config.Standalone) (*State, error) {
 	p := locateFiles(settings)
 	s := &State{paths: p, record: readRecord(p.data), found: findings{
 		dump: sumFiles(p.dump), log: p.sumLog(), journal: sumNames(p.router), header: ReadDumpHeader(p.dump), inode: readInode(p.router),
+		dumpBytes: measureFile(statFile(p.dump)), run: identifyRun(p.router),
 	}}
 	s.dumpOrigin, s.logOrigin = classifyDump(s.record, s.found), classifyLog(s.record, s.found)
 	if s.dumpOrigin == replaced || s.dumpOrigin == concurrent {
@@ -190,13 +197,18 @@ func (s *State) DescribeConflict() error {
 }
 
 // logIgnoredFiles reports the new files that the start does not import.
-func (s *State) logIgnoredFiles(log *zap.Logger) {
+func (s *State) logIgnoredFiles(choice config.DataChoice, log *zap.Logger) {
 	file := zap.String("file", s.dump)
 	switch s.dumpOrigin {
 	case corrupt:
 		log.Error("the dump is corrupt, and is not imported; the store serves its own data", file, zap.Error(s.damage))
 	case concurrent:
 		log.Warn("the dump dates from the store's last run, and is not imported; dsctl restore can load it", file)
+	}
+	wasImported := s.record != nil && s.record.Imported
+	if choice == config.UseRedis && !wasImported {
+		log.Warn("--use-data redis has imported nothing, because Redis' files are not known to be new; the store serves its own data. "+
+			"dsctl restore can load the dump", file)
 	}
 	if s.dumpOrigin == seed || s.logOrigin == seed {
 		log.Warn("Redis' files are those of an earlier start, and are not imported again; --use-data redis imports them", file)

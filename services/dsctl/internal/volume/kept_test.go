@@ -1,0 +1,55 @@
+package volume
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"go.uber.org/zap"
+
+	"github.com/distributedstorage/ds/internal/ops/config"
+	"github.com/distributedstorage/ds/internal/test/require"
+)
+
+func newIdleKeeper(t *testing.T) *Keeper {
+	var settings config.Standalone
+	settings.Data, settings.Redis.Dump = t.TempDir(), "dump.rdb"
+	return NewKeeper(&settings, zap.NewNop())
+}
+
+func TestGradualDeletionKeepsAnEarlierDump(t *testing.T) {
+	for _, c := range []struct {
+		keys []int64 // of consecutive dumps
+		want string  // the keys of the kept ones
+	}{
+		{[]int64{100, 80, 60, 40, 39}, "100"},
+		{[]int64{100, 95, 91, 87, 70, 55, 45}, "91"},
+		{[]int64{100, 10, 10}, "100"},
+		{[]int64{100, 95, 100, 92}, ""},
+		{[]int64{100, 70, 100, 100}, ""},
+	} {
+		k := newIdleKeeper(t)
+		for _, keys := range c.keys {
+			require.NoError(t, k.keepPrevious(t.Context(), keys))
+			require.NoError(t, replaceFile(k.dump, strings.NewReader(fmt.Sprint(keys))))
+			k.record.Dump, k.record.Keys, k.record.Own = sumFiles(k.dump), keys, true
+		}
+		var kept []string
+		paths, _ := filepath.Glob(filepath.Join(k.kept, "*"))
+		for _, path := range paths {
+			kept = append(kept, string(require.ReadFile(t, path)))
+		}
+		require.Equal(t, strings.Join(kept, " "), c.want)
+	}
+}
+
+func TestOverwritingTheDumpSparesTheOriginal(t *testing.T) {
+	k := newIdleKeeper(t)
+	require.NoError(t, os.WriteFile(k.dump, []byte("original"), 0o600))
+	k.record = record{Dump: sumFiles(k.dump), Imported: true}
+	require.NoError(t, k.keepOriginalDump())
+	require.NoError(t, os.WriteFile(k.dump, []byte("backup"), 0o600))
+	require.Equal(t, string(require.ReadFile(t, k.locateOriginal(k.dump, k.record.Dump))), "original")
+}

@@ -109,6 +109,9 @@ func commitImport(ctx context.Context, s config.Standalone, state *volume.State,
 			return fmt.Errorf("the store's users can't be copied: %w; if the volume is damaged, add --salvage", err)
 		}
 	}
+	if err := checkStillProtected(&s, filepath.Join(dir, config.RouterDir)); err != nil {
+		return err
+	}
 	if err := state.RecordImport(dir, !replaces, from.appendOnly == nil); err != nil {
 		return err
 	}

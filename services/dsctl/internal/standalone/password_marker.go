@@ -2,11 +2,14 @@ package standalone
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/frontend/respserver"
 	"github.com/distributedstorage/ds/internal/ops/config"
+	"github.com/distributedstorage/ds/internal/router/journal"
 	"github.com/distributedstorage/ds/internal/sys/secret"
 )
 
@@ -39,4 +42,25 @@ func (s *Store) updatePasswordMarker() {
 	} else if marked && !required && s.Ready() == nil { // otherwise the journal may be outdated
 		_ = os.Remove(path)
 	}
+}
+
+var errPasswordLost = errors.New("the store has required a password, but neither its settings nor its journal have one: " +
+	"add --requirepass (DS_REQUIREPASS)")
+
+// checkStillProtected returns an error if a new journal would open the port of a store that has required a
+// password.
+func checkStillProtected(s *config.Standalone, newJournal string) error {
+	if !exists(passwordMarker(s)) {
+		return nil
+	}
+	users, err := s.LoadUsers(s.Password)
+	if err != nil || !users.NoAuthRequired() {
+		return err
+	}
+	var isStored bool
+	err = journal.EditSettings(newJournal, func(stored map[string]string) { isStored = respserver.HasStoredPassword(stored) })
+	if err == nil && !isStored {
+		return errPasswordLost
+	}
+	return err
 }

@@ -140,7 +140,7 @@ func (s *salvage) lostRecords(c *comparison, id journal.Identity) bool {
 }
 
 var errPasswordUnknown = errors.New("a part of the router's journal is lost, and may have held a password that " +
-	"CONFIG SET or ACL SETUSER had set: add --requirepass (DS_REQUIREPASS) for this start, and then check ACL LIST")
+	"CONFIG SET or ACL SETUSER had set: add --requirepass (DS_REQUIREPASS), keep it for later starts, and check ACL LIST")
 
 // protectPort puts the configured password into effect if the staged journal may have lost a stored one.
 func (s *salvage) protectPort(staged string, age journalAge) error {

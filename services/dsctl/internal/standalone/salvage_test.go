@@ -119,3 +119,9 @@ func TestChoiceBetweenFilesAndDump(t *testing.T) {
 	require.Equal(t, dumpComparison{dumped: 1000, stored: 1000, damaged: 1}.favorsDump(false), true)
 	require.Equal(t, dumpComparison{dumped: 1000, stored: 5000, absent: 900}.favorsDump(true), false)
 }
+
+func TestSalvageLeavesAnEmptyStoreAlone(t *testing.T) {
+	v := sampleVolume{t, t.TempDir()}
+	require.NoError(t, v.run(func(s sampleSession) { s.call("EXISTS", "k") }))
+	salvageHealthy(v)
+}

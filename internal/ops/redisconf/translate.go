@@ -115,6 +115,10 @@ func (t *Translation) addDirective(d Directive) error {
 			t.skipDirective(d.Name, "they are turned off")
 			return nil
 		}
+	case "salvage":
+		if len(d.Args) == 0 { // errors name it in the form that a separate server takes
+			d.Args, all = []string{"yes"}, "yes"
+		}
 	case "sentinel":
 		return errors.New("the store can't monitor a Redis; DS_SENTINEL opens its own Sentinel port")
 	case "tls-protocols":

@@ -10,10 +10,12 @@ import (
 )
 
 func TestSalvageDirectiveNeedsNoValue(t *testing.T) {
-	for value, want := range map[string]bool{"": true, "yes": true, "no": false} {
+	for value, want := range map[string]bool{"": true, "--port 7000": true, "yes": true, "no": false} {
+		var in redisconf.Reader
+		require.NoError(t, in.ReadArgs("command line", strings.Fields("--salvage "+value)))
 		program := StandaloneProgram{
 			Defaults:   map[string]string{"data": t.TempDir()},
-			Directives: []redisconf.Directive{{Name: "salvage", Args: strings.Fields(value)}},
+			Directives: in.Directives,
 		}
 		settings, _, err := program.Parse(nil, io.Discard)
 		require.NoError(t, err)

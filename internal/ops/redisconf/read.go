@@ -134,7 +134,8 @@ func (r *Reader) ReadArgs(place string, args []string) error {
 	var words []string
 	for _, arg := range args {
 		line, isName := strings.CutPrefix(arg, "--")
-		if words != nil && (!isName || len(words) == 1 && words[0] != "save") {
+		needsValue := len(words) == 1 && words[0] != "save" && words[0] != "salvage"
+		if words != nil && (!isName || needsValue) {
 			words = append(words, arg)
 			continue
 		}

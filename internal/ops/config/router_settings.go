@@ -296,6 +296,7 @@ func (r *Router) configRows() []Setting {
 		{Config: "daemonize", value: constant("no"), Fixed: "it is immutable"},
 		{Config: "dbfilename", value: constant(pick(r.BackupDir != "", r.DumpName, "")), Fixed: always},
 		r.saveRow(always),
+		{Config: "stop-writes-on-bgsave-error", value: constant("no"), Fixed: "writes are durable without a dump"},
 	}
 	if r.BackupDir != "" {
 		rows = append(rows, Setting{Config: "dir", value: constant(r.BackupDir), Fixed: "--backup-dir sets it"})

@@ -20,7 +20,7 @@ type options struct {
 	respclient.Endpoint
 	database           string
 	raw, strict, local bool
-	scan, pipe         bool
+	scan, pipe, csv    bool
 	pattern, count     string // of --scan
 	eval, rdb          string // files
 	lastFromInput      bool
@@ -38,6 +38,7 @@ func parseOptions(args []string, terminal bool) (o options, err error) {
 	f.StringVar(&o.User, "user", "", "ACL user")
 	f.StringVar(&o.database, "n", "", "database")
 	f.BoolVar(&o.raw, "raw", !terminal, "print replies without quotes and types")
+	f.BoolVar(&o.csv, "csv", false, "print each reply as a line of comma-separated values")
 	f.BoolVar(&o.strict, "e", false, "exit with 1 also if a PING needs a password")
 	f.BoolVar(&o.scan, "scan", false, "list the keys")
 	f.StringVar(&o.pattern, "pattern", "*", "the keys that --scan lists")

@@ -96,7 +96,12 @@ func (s *session) runCommand(words []string) error {
 		return nil
 	}
 	for ; err == nil; reply, err = s.replies.ReadReply() {
-		fmt.Fprintln(s.Out, formatReply(reply, s.raw || name == "info", ""))
+		isText := name == "info"
+		if s.csv && !isText {
+			fmt.Fprintln(s.Out, formatCSV(reply))
+		} else {
+			fmt.Fprintln(s.Out, formatReply(reply, s.raw || isText, ""))
+		}
 		switch {
 		case reply.HasCode("NOAUTH") && !s.strict && strings.EqualFold(words[len(words)-1], "ping"): // also INCR ping
 			return nil
@@ -137,6 +142,25 @@ func (s *session) runInput() (result error) {
 			}
 		}
 	}
+}
+
+// formatCSV flattens nested arrays, as Redis' client does.
+func formatCSV(r respclient.Reply) string {
+	switch r.Kind {
+	case ':':
+		return fmt.Sprint(r.N)
+	case '_':
+		return "NULL"
+	case '-':
+		return fmt.Sprintf("ERROR,%q", r.Text)
+	case '+', '$':
+		return fmt.Sprintf("%q", r.Text)
+	}
+	var fields []string
+	for _, item := range r.Items {
+		fields = append(fields, formatCSV(item))
+	}
+	return strings.Join(fields, ",")
 }
 
 func formatReply(r respclient.Reply, raw bool, indent string) string {

@@ -84,7 +84,7 @@ var eventSpecs = [...]eventSpec{
 	step.EventFenced:             {"unfit", "Times that a server fenced this router.", zap.ErrorLevel, "the router is fenced and must not serve", logFields{serverField, fencingField}},
 	step.EventAdopted:            {"adopted", "Recoveries from the servers (--adopt) after the journal was lost or rolled back.", zap.WarnLevel, "recovered from the servers: writes buffered only in the previous journal are lost; remove --adopt or --salvage", logFields{epochField}},
 	step.EventResized:            {"resizes", "Times that rebalancing completed.", zap.InfoLevel, "rebalancing is complete", nil},
-	step.EventNothingToAdopt:     {"nothing_to_adopt", "Starts with --adopt that found nothing to recover.", zap.WarnLevel, "there is nothing to recover: remove --adopt or --salvage", nil},
+	step.EventNothingToAdopt:     {"nothing_to_adopt", "Starts with --adopt that found nothing to recover.", zap.WarnLevel, "the router's journal needs no recovery: remove --adopt or --salvage", nil},
 	step.EventScrubbed:           {"scrub_passes", "Scrub passes that verified every replica.", zap.InfoLevel, "a scrub pass is complete", logFields{valuesField}},
 	step.EventUnrepaired:         {"repair_failures", "Times that corrupt values could not be repaired, in a scrub or before a replica is dropped.", zap.ErrorLevel, "server has corrupt values that could not be repaired: its log names the keys", logFields{serverField, partitionField, valuesField}},
 	step.EventCollectionsEnabled: {"collections_enabled", "Times that the store was switched to the data format with collections.", zap.InfoLevel, "the store has its first collection or SWAPDB: releases up to 0.2.0 can no longer run it", nil},

@@ -45,7 +45,8 @@ func describeDump(s *config.Standalone) source {
 func listAppendOnly(s *config.Standalone) (source, error) {
 	files, err := aof.ListFiles(filepath.Join(s.Data, s.Redis.AppendDir), filepath.Join(s.Data, s.Redis.AppendFile))
 	remedy := "The files are unchanged. To import a dump instead, start Redis on them again, stop its clients, " +
-		`wait a second, run "redis-cli save", and then start the store`
+		`wait a second, run "redis-cli save", and then start the store. ` +
+		`If Redis refuses them too, repair a copy with its "redis-check-aof --fix"`
 	if err != nil {
 		return source{}, fmt.Errorf("the append-only files can't be imported: %w\n  %s", err, remedy)
 	}

@@ -31,9 +31,7 @@ func (k *Keeper) replaceDump(ctx context.Context, final bool) error {
 	if err := k.keepPrevious(ctx, keys); err != nil {
 		return err
 	}
-	if k.seen != nil { // a backup job that can read the old file must be able to read the new one
-		_ = os.Chmod(path, k.seen.Mode().Perm()|0o600)
-	}
+	inheritMode(path, statFile(k.dump))
 	k.record.Next, k.record.StoreKeys = sumFiles(path), keys
 	if err := k.record.write(k.data); err != nil {
 		return err
@@ -44,6 +42,13 @@ func (k *Keeper) replaceDump(ctx context.Context, final bool) error {
 	k.recordDump(k.record.Next, keys, changes)
 	k.log.Info("the dump was written", zap.String("file", k.dump), zap.Int64("keys", keys))
 	return nil
+}
+
+// inheritMode lets a backup job that could read the previous dump, if there is one, read the new one.
+func inheritMode(path string, previous os.FileInfo) {
+	if previous != nil {
+		_ = os.Chmod(path, previous.Mode().Perm()|0o600)
+	}
 }
 
 // writeScratchDump writes a dump to the scratch directory, which the caller must remove.

@@ -78,6 +78,7 @@ func (k *Keeper) Begin(port *respserver.Server) {
 	k.record = k.start.nextRecord()
 	k.record.Inode, k.record.UnseenFrom = readInode(k.router), time.Now().Unix()
 	k.record.Run = identifyRun(k.router)
+	k.record.ChoseRedis = k.settings.UseData == config.UseRedis
 	k.takeOverFiles()
 	k.renewRecord()
 
@@ -134,7 +135,16 @@ func measureFile(info os.FileInfo) int64 {
 	return info.Size()
 }
 
+// readModTime returns the modification time in a result of statFile, in Unix nanoseconds.
+func readModTime(info os.FileInfo) int64 {
+	if info == nil {
+		return 0
+	}
+	return info.ModTime().UnixNano()
+}
+
 func (k *Keeper) renewRecord() {
+	k.record.Modified = readModTime(k.seen)
 	k.record.Time, k.record.Bytes = time.Now().Unix(), measureFile(k.seen)
 	if err := k.record.write(k.data); err != nil {
 		k.log.Warn("the record of Redis' files can't be written", zap.Error(err))
@@ -243,8 +253,10 @@ func (k *Keeper) RunSave(write func() error) error {
 	k.files.Lock()
 	defer k.files.Unlock()
 	changes := k.port.CountChanges()
+	previous := statFile(k.dump)
 	err := write()
 	if err == nil && k.sharesDump {
+		inheritMode(k.dump, previous)
 		k.recordDump(sumFiles(k.dump), 0, changes)
 	}
 	return err

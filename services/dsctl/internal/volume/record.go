@@ -22,6 +22,7 @@ type record struct {
 	Earlier           []checksum // of the dumps that were replaced since the start
 
 	Bytes    int64 // of Dump
+	Modified int64 // the time of Dump's file, in Unix nanoseconds
 	Keys     int64 // in Dump; 0 = not counted
 	Own      bool  // the store has written Dump, or has kept it as an original
 	Precious bool  // keys were flushed or lost after Dump was written
@@ -41,6 +42,8 @@ type record struct {
 	Journal checksum
 	// Run identifies the start that has written the record: see identifyRun.
 	Run string
+	// ChoseRedis is set if that start had --use-data redis.
+	ChoseRedis bool
 	// Inode is that of the router's directory. A copy of the volume has another.
 	Inode uint64
 }

@@ -33,6 +33,7 @@ type findings struct {
 	dump, log, journal checksum
 	header             DumpHeader
 	dumpBytes          int64
+	dumpModified       int64
 	inode              uint64
 	run                string
 }
@@ -123,7 +124,7 @@ func Inspect(ctx context.Context, settings *config.Standalone) (*State, error) {
 	p := locateFiles(settings)
 	s := &State{paths: p, record: readRecord(p.data), found: findings{
 		dump: sumFiles(p.dump), log: p.sumLog(), journal: sumNames(p.router), header: ReadDumpHeader(p.dump), inode: readInode(p.router),
-		dumpBytes: measureFile(statFile(p.dump)), run: identifyRun(p.router),
+		dumpBytes: measureFile(statFile(p.dump)), dumpModified: readModTime(statFile(p.dump)), run: identifyRun(p.router),
 	}}
 	s.dumpOrigin, s.logOrigin = classifyDump(s.record, s.found), classifyLog(s.record, s.found)
 	if s.dumpOrigin == replaced || s.dumpOrigin == concurrent {
@@ -148,7 +149,21 @@ func (s *State) HasOnlyDump() bool {
 
 // Decide returns the action for a volume that has a store.
 func (s *State) Decide(choice config.DataChoice) Action {
-	return decideStart(s.dumpOrigin, s.logOrigin, choice)
+	action := decideStart(s.dumpOrigin, s.logOrigin, choice)
+	if action == Serve && isRestoreRequested(s.record, s.found, choice) {
+		return ImportDump
+	}
+	return action
+}
+
+// isRestoreRequested reports whether the operator has both put a dump in place and added --use-data redis since
+// the last run. The contents alone can't show that, because the latest backup may be the store's own last dump.
+func isRestoreRequested(r *record, f findings, choice config.DataChoice) bool {
+	if r == nil || f.dump == "" {
+		return false
+	}
+	isChoiceNew := choice == config.UseRedis && !r.ChoseRedis && !r.Imported
+	return isChoiceNew && f.dumpModified != r.Modified
 }
 
 // RecordImport writes the record for a store in dir, which has imported the files. The files of a first

@@ -75,6 +75,18 @@ func TestInputBufferOfLongCommandIsReleased(t *testing.T) {
 	runtime.KeepAlive(r)
 }
 
+func TestInputBufferOfLargeValueIsReleased(t *testing.T) {
+	r := newRig(nil)
+	request := encodeCommand("SET", "a", strings.Repeat("v", maxConsumedBytes))
+	r.s.Feed(request[:1], nil)
+	buffer := weak.Make(&r.s.Feed(request[1:], nil)[0].Value[0])
+	runtime.GC()
+	if buffer.Value() != nil {
+		t.Error("the session still refers to the buffer")
+	}
+	runtime.KeepAlive(r)
+}
+
 func TestTooManyKeysNeverReachTheCore(t *testing.T) {
 	const keys = 10
 	r := newRig(func(l *Limits) { l.MaxTransaction = keys * statementKeyBytes })

@@ -42,7 +42,7 @@ func (b *inputBuffer) append(data []byte, argumentEnd int) {
 	if need := len(b.buf) + len(data); need > cap(b.buf) {
 		capacity := 2 * need
 		if argumentEnd > 0 && b.start+argumentEnd >= need {
-			capacity = min(capacity, b.start+argumentEnd)
+			capacity = wire.ChooseCapacity(need, b.start+argumentEnd, 2)
 		}
 		bigger := make([]byte, len(b.buf), max(need, capacity))
 		copy(bigger, b.buf)
@@ -79,8 +79,8 @@ func (b *inputBuffer) releaseConsumed() bool {
 
 // detachLargeValues lets the core keep the large values in batch without copying them. They point
 // into the buffer, so the unparsed bytes move to a new one. If those are longer than the values, it
-// copies the values instead.
-func (b *inputBuffer) detachLargeValues(batch []step.Input) {
+// copies the values instead. It reports whether it has replaced the buffer.
+func (b *inputBuffer) detachLargeValues(batch []step.Input) bool {
 	large := 0
 	for i := range batch {
 		if n := len(batch[i].Value); n > wire.LargeValue {
@@ -89,15 +89,16 @@ func (b *inputBuffer) detachLargeValues(batch []step.Input) {
 		}
 	}
 	if large == 0 {
-		return
+		return false
 	}
 	if rest := b.unparsed(); len(rest) <= large {
 		b.buf, b.start = append([]byte(nil), rest...), 0
-		return
+		return true
 	}
 	for i := range batch {
 		if batch[i].Shared {
 			batch[i].Value = bytes.Clone(batch[i].Value)
 		}
 	}
+	return false
 }

@@ -209,8 +209,9 @@ func (s *Session) blocked() bool {
 func (s *Session) parseBuffered() {
 	before := len(s.requests.batch)
 	s.input.start += s.parse(s.input.unparsed())
-	s.input.detachLargeValues(s.requests.batch[before:])
-	if s.input.releaseConsumed() {
+	detached := s.input.detachLargeValues(s.requests.batch[before:])
+	released := s.input.releaseConsumed()
+	if detached || released {
 		s.argv, s.dispatcher.handlers.keys.args.Value = nil, nil // they point into the buffer
 	}
 }

@@ -18,6 +18,8 @@ const (
 	maxFixed = 128
 	// initialCapacity is the initial size of a reassembly buffer in bytes.
 	initialCapacity = 4 * ChunkSize
+	// assemblyGrowth is the factor by which that buffer grows. Its earlier copies add a seventh to a frame.
+	assemblyGrowth = 8
 )
 
 // Splitter splits a connection's byte stream into frames and reassembles chunked frames. A chunked frame is
@@ -129,9 +131,19 @@ func (p ChunkHeader) withOffset(offset uint32) ChunkHeader {
 
 func (a *assembly) add(b []byte) {
 	if need := len(a.frame) + len(b); need > cap(a.frame) {
-		bigger := make([]byte, len(a.frame), min(HeaderSize+int(a.piece.Total), max(need, 2*cap(a.frame))))
+		bigger := make([]byte, len(a.frame), ChooseCapacity(need, HeaderSize+int(a.piece.Total), assemblyGrowth))
 		copy(bigger, a.frame)
 		a.frame = bigger
 	}
 	a.frame = append(a.frame, b...)
+}
+
+// ChooseCapacity returns the next size of a buffer that needs need bytes now, and total bytes in the end. The
+// size is less than factor times need. It is derived from total, so that the last step copies little.
+func ChooseCapacity(need, total, factor int) int {
+	capacity := total
+	for capacity/factor >= need {
+		capacity /= factor
+	}
+	return capacity
 }

@@ -151,10 +151,33 @@ func TestReassemblyBufferGrowsIncrementally(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i := range s.partial {
-			if a := &s.partial[i]; a.frame != nil && cap(a.frame) > max(initialCapacity, 2*len(a.frame)+ChunkSize) {
+			if a := &s.partial[i]; a.frame != nil && cap(a.frame) > max(initialCapacity, 8*len(a.frame)) {
 				t.Fatalf("buffer capacity is %d after receiving %d bytes", cap(a.frame), len(a.frame))
 			}
 		}
+	}
+}
+
+// A value just above a power of two is the worst case for a buffer that doubles.
+func TestReassemblyLeavesLittleGarbage(t *testing.T) {
+	const length = 8<<20 + 2*ChunkSize
+	_, c := largeApply(1, length)
+	var s Splitter
+	var buf []byte
+	allocated, capacity := 0, 0
+	for seq := uint32(1); c.Remaining() > ChunkSize; seq++ {
+		buf = c.AppendNext(buf[:0], seq)
+		_, _, err := s.Next(buf)
+		require.NoError(t, err)
+		for _, a := range s.partial {
+			if cap(a.frame) > capacity {
+				capacity = cap(a.frame)
+				allocated += capacity
+			}
+		}
+	}
+	if allocated < length || allocated > length+length/4 {
+		t.Errorf("a value of %d bytes took %d", length, allocated)
 	}
 }
 

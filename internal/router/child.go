@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/sys/hostfs"
 	"github.com/distributedstorage/ds/internal/transport/endpoint"
 )
 
@@ -48,6 +49,7 @@ func childCommand(ctx context.Context, serve func(net.Conn), args ...string) (cm
 	if debug.SetMemoryLimit(-1) < smallHeapBytes {
 		cmd.Env = append(cmd.Env, "GOGC=25", "GOMAXPROCS=1")
 	}
+	hostfs.DisableCodeReadahead() // the child takes its memory from the page cache
 	cmd.Stdin, cmd.Cancel, cmd.WaitDelay = stdin, listener.Close, childStopTimeout
 	return cmd, func() {
 		_, _ = listener.Close(), stdin.Close()

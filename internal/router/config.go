@@ -35,3 +35,10 @@ type Config struct {
 	Log     *zap.Logger           // nil = no logging
 	Metrics prometheus.Registerer // nil = metrics are not exported
 }
+
+// LimitCaches lowers the sizes of the record cache and the page cache. Call it before Start.
+func (r *Router) LimitCaches(recordBytes int64, pageBytes int) {
+	c := &r.cfg.Core
+	c.HotBytes = min(c.HotBytes, recordBytes)
+	c.Trees.CacheBytes = min(c.Trees.CacheBytes, pageBytes)
+}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/datatools/archive"
+	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
 // stopGrace is how long a command has to return after Ctrl-C or SIGTERM. Commands watch their context, but a
@@ -67,6 +68,7 @@ func cancelOnHangup(ctx context.Context) context.Context {
 	// Such a dsctl shares the container of a router. If memory runs out, Linux should kill it and not the
 	// router.
 	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0)
+	hostfs.DisableCodeReadahead()
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {
 		defer cancel()

@@ -19,6 +19,7 @@ type budget struct {
 // because the container may also run a router or a whole store.
 var readBudget = sync.OnceValue(func() budget {
 	const least, most = 64 << 20, 1 << 30
+	const storeBytes = 48 << 20 // of a full store in the least container
 	limit := uint64(debug.SetMemoryLimit(-1))
 	container, err := memlimit.FromCgroup()
 	if err == nil {
@@ -26,7 +27,7 @@ var readBudget = sync.OnceValue(func() budget {
 	}
 	memory := int(min(max(limit, least), most))
 	return budget{
-		batchBytes:     min(memory/32, 8<<20),
+		batchBytes:     min((memory-storeBytes)/32, 8<<20),
 		indexEntries:   memory / (8 << 10),
 		pageCacheBytes: min(memory/32, 8<<20),
 		prefetchBytes:  int64(memory / 32 / parallelDownloads),

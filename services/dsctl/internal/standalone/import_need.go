@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/ops/config"
@@ -15,7 +16,7 @@ const (
 	// A survey's estimate is within 1/surveyError of the truth.
 	surveyError = 32
 	// The process needs baseBytes, and holds valueCopies of a value on its way to the disk.
-	baseBytes, valueCopies = 31 << 20, 3.25
+	baseBytes, valueCopies = 21 << 20, 2.25
 )
 
 // importNeed is the memory that an import needs.
@@ -46,16 +47,18 @@ func (n importNeed) refuse(m memoryPlan, cause string) error {
 	return fmt.Errorf("%s, for which %d MiB of memory are too little: raise the memory limit to %d MiB", cause, m>>20, enough>>20)
 }
 
-// manyKeysFile is an empty file. It marks a store whose imported keys need memoryPlan.maxKeyBytes.
+// manyKeysFile marks a store that needs memoryPlan.raisedKeyBytes. It has the bytes of the imported keys.
 const manyKeysFile = "many-keys"
 
 // markManyKeys creates that file, unless the keys can grow by a quarter within their usual share.
-func (n importNeed) markManyKeys(dir string, m memoryPlan) error {
+// keptBytes is the part of keyBytes that was not evicted.
+func (n importNeed) markManyKeys(dir string, m memoryPlan, keptBytes int64) error {
 	hasRoom := n.keyBytes+n.keyBytes/4 <= measureCapacity(m.usualKeyBytes(), n.geometry)
 	if hasRoom || m.importBytes() == m.usualKeyBytes() {
 		return nil
 	}
-	err := os.WriteFile(filepath.Join(dir, manyKeysFile), nil, 0o600)
+	imported := keptBytes * int64(n.geometry.Duplication+1)
+	err := os.WriteFile(filepath.Join(dir, manyKeysFile), strconv.AppendInt(nil, imported, 10), 0o600)
 	return errors.Join(err, hostfs.SyncDir(hostfs.FS, dir))
 }
 
@@ -65,8 +68,13 @@ func chooseKeyBytes(s *config.Standalone) int64 {
 	if filepath.Base(s.Data) == importingDir {
 		return m.importBytes()
 	}
-	if exists(filepath.Join(s.Data, manyKeysFile)) {
+	text, err := os.ReadFile(filepath.Join(s.Data, manyKeysFile))
+	if os.IsNotExist(err) {
+		return m.usualKeyBytes()
+	}
+	imported, err := strconv.ParseInt(string(text), 10, 64)
+	if err != nil { // a power loss may have emptied the file
 		return m.maxKeyBytes()
 	}
-	return m.usualKeyBytes()
+	return m.raisedKeyBytes(imported)
 }

@@ -27,6 +27,10 @@ import (
 // entries which the replayed commands deliver count as idle for that long.
 const replayClockLag = 20 * 365 * 24 * time.Hour
 
+// importTimeout is how long an import's router waits for a server. After that it writes the record to its
+// journal, which takes several times the memory of the value.
+const importTimeout = time.Minute
+
 // loadPrivately creates a store with the source's data in dir. If the keys do not fit, a cache leaves some
 // out. The store's own eviction can't do that: later commands would rebuild a part of an evicted value.
 func loadPrivately(ctx context.Context, real config.Standalone, from source, dir string, log *zap.Logger) error {
@@ -48,17 +52,17 @@ func loadPrivately(ctx context.Context, real config.Standalone, from source, dir
 	if !need.valueFits(memory) {
 		return need.refuse(memory, fmt.Sprintf("the key %.60q has a value of %d bytes", found.largestKey, found.largestBytes))
 	}
-	load := func(omits func([]byte) bool) error {
+	load := func(keyBytes int64, omits func([]byte) bool) error {
 		defer debug.FreeOSMemory() // for the next store
 		if err := loadKeys(ctx, real, from, dir, wall, omits, log); err != nil {
 			return err
 		}
-		return need.markManyKeys(dir, memory)
+		return need.markManyKeys(dir, memory, keyBytes)
 	}
 	// Commands may delete keys in ways that the survey does not see, so only a dump is refused without a try.
 	capacity := measureCapacity(memory.importBytes(), geometry)
 	if from.appendOnly != nil || need.keyBytes <= capacity+capacity/surveyError {
-		if err := load(nil); !errors.Is(err, errKeyMemory) {
+		if err := load(need.keyBytes, nil); !errors.Is(err, errKeyMemory) {
 			return err
 		}
 	}
@@ -69,7 +73,7 @@ func loadPrivately(ctx context.Context, real config.Standalone, from source, dir
 			if err := os.RemoveAll(dir); err != nil {
 				return err
 			}
-			if err := load(found.chooseEvicted(bytes)); !errors.Is(err, errKeyMemory) {
+			if err := load(max(bytes, found.measurePinned()), found.chooseEvicted(bytes)); !errors.Is(err, errKeyMemory) {
 				return err
 			}
 		}
@@ -88,6 +92,7 @@ func loadKeys(ctx context.Context, real config.Standalone, from source, dir stri
 	private.Core, private.MaxKey, private.RequestBytes = real.Core, real.MaxKey, real.RequestBytes
 	private.Clients, private.Servers, private.SecretFile = "127.0.0.1:0", "127.0.0.1:0", real.SecretFile
 	private.Core.HotBytes = min(real.Core.HotBytes, real.Memory/512) // an import reads little
+	private.Core.AwayMillis = max(real.Core.AwayMillis, importTimeout.Milliseconds())
 	private.Data, private.Password = dir, rand.Text()
 	s := newStore(private, router.Config{Wall: wall, Log: log.WithOptions(zap.IncreaseLevel(zap.ErrorLevel))})
 	defer s.stopNodes()

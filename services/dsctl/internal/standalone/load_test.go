@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/router"
@@ -59,4 +60,20 @@ func TestImportBeyondMemory(t *testing.T) {
 	huge := dump.AppendCommand(nil, "SET", "huge", strings.Repeat("v", 8<<20))
 	from.appendOnly = []string{require.WriteTempFile(t, string(huge))}
 	require.ErrorContains(t, load(), `"huge"`, "raise the memory limit to 64 MiB")
+}
+
+func TestKeyMemoryFollowsImport(t *testing.T) {
+	for imported, want := range map[int64]int64{8: 16, 16: 22, 22: 24, 31: 26} {
+		s := config.Standalone{Memory: 64 << 20}
+		s.Data = t.TempDir()
+		need := importNeed{geometry: placement.New(1, 0, 1), keyBytes: imported << 20}
+		require.NoError(t, need.markManyKeys(s.Data, memoryPlan(s.Memory), need.keyBytes))
+		require.Equal(t, chooseKeyBytes(&s)>>20, want)
+	}
+}
+
+// Release 0.4.0 imports strings of these lengths.
+func TestLongStringsFit(t *testing.T) {
+	require.Equal(t, importNeed{valueBytes: 17_000_000}.valueFits(64<<20), true)
+	require.Equal(t, importNeed{valueBytes: 32 << 20}.valueFits(128<<20), true)
 }

@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 
+	"github.com/distributedstorage/ds/internal/router"
 	"github.com/distributedstorage/ds/internal/server/store/quota"
 )
 
@@ -21,14 +22,22 @@ const (
 	maxSmall memoryPlan = 256 << 20
 	// Beside its keys, a busy store needs workingBytes. The process that writes a dump, and the program's
 	// code, need dumpBytes.
-	workingBytes, dumpBytes = 22 << 20, 17 << 20
+	workingBytes, dumpBytes = 21 << 20, 17 << 20
+	// Without spareBytes more, a dump under heavy writes makes the kernel page out the program's code.
+	spareBytes = 4 << 20
 )
 
 // usualKeyBytes returns the memory for keys, above which the servers refuse new ones.
 func (m memoryPlan) usualKeyBytes() int64 { return max(int64(m/4), minServerMemory/2) }
 
-// maxKeyBytes replaces usualKeyBytes after an import of many keys. Other stores keep the difference for
-// requests.
+// raisedKeyBytes replaces usualKeyBytes after an import of many keys. Other stores keep the difference for
+// requests. It takes spareBytes only as far as the imported keys need them to grow by an eighth.
+func (m memoryPlan) raisedKeyBytes(imported int64) int64 {
+	withSpare := int64(m - workingBytes - dumpBytes - spareBytes)
+	return min(m.maxKeyBytes(), max(m.usualKeyBytes(), withSpare, imported+imported/8))
+}
+
+// maxKeyBytes returns the upper bound of raisedKeyBytes.
 func (m memoryPlan) maxKeyBytes() int64 {
 	return max(m.usualKeyBytes(), int64(min(min(m, maxSmall)*7/16, m-workingBytes-dumpBytes)))
 }
@@ -50,6 +59,13 @@ func (m memoryPlan) cacheBytes(servers int) int64 {
 		return -1
 	}
 	return limits.MaxCacheBytes()
+}
+
+// shrinkCaches makes the router's caches small where maxKeyBytes and a dump would not fit beside them.
+func (m memoryPlan) shrinkCaches(r *router.Router) {
+	if m < maxSmall/2 {
+		r.LimitCaches(int64(m/512), int(m/64))
+	}
 }
 
 // windowBytes limits the writes that an import has in progress.

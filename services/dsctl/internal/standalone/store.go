@@ -155,6 +155,9 @@ func (s *Store) startNodes(ctx context.Context) error {
 		s.servers = append(s.servers, node)
 		s.files = append(s.files, node.Volume())
 	}
+	if exists(filepath.Join(s.settings.Data, manyKeysFile)) {
+		memoryPlan(s.settings.Memory).shrinkCaches(s.Router)
+	}
 	if err := s.startRouter(ctx); err != nil {
 		return err
 	}

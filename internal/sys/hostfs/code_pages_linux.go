@@ -1,0 +1,33 @@
+package hostfs
+
+import (
+	"fmt"
+	"os"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// tightMemory is the container's limit in bytes below which the program's file may not fit into the page cache.
+const tightMemory = 128 << 20
+
+// DisableCodeReadahead makes the kernel load only those pages of the program that it uses, if the container is
+// small. Otherwise each page fault reads 128 KiB, which evicts other code that is in use.
+func DisableCodeReadahead() {
+	memory := containerMemory()
+	if memory == 0 || memory >= tightMemory {
+		return
+	}
+	program, err := os.Executable()
+	if err != nil {
+		return
+	}
+	mappings, _ := os.ReadFile("/proc/self/maps")
+	for line := range strings.Lines(string(mappings)) {
+		var from, to uintptr
+		_, err := fmt.Sscanf(line, "%x-%x", &from, &to)
+		if err == nil && strings.HasSuffix(line, " "+program+"\n") {
+			_, _, _ = unix.Syscall(unix.SYS_MADVISE, from, to-from, unix.MADV_RANDOM)
+		}
+	}
+}

@@ -17,6 +17,8 @@ const (
 	surveyError = 32
 	// The process needs baseBytes, and holds valueCopies of a value on its way to the disk.
 	baseBytes, valueCopies = 21 << 20, 2.25
+	// It also holds about otherShare of the previous value, or of the command in an append-only file.
+	otherShare = 0.75
 )
 
 // importNeed is the memory that an import needs.
@@ -24,6 +26,7 @@ type importNeed struct {
 	geometry   placement.Geometry
 	keyBytes   int64 // of one replica of all keys
 	valueBytes int64 // of the longest string or member
+	otherBytes int64 // see otherShare
 }
 
 // measureCapacity returns the memory for one replica of all keys, if the servers share keyBytes.
@@ -34,7 +37,8 @@ func measureCapacity(keyBytes int64, g placement.Geometry) int64 {
 // valueFits accepts at least what clients may write by default.
 func (n importNeed) valueFits(m memoryPlan) bool {
 	free := int64(m) - baseBytes - min(n.keyBytes, m.importBytes())
-	return n.valueBytes <= int64(m/32) || valueCopies*float64(n.valueBytes) <= float64(free)
+	held := valueCopies*float64(n.valueBytes) + otherShare*float64(n.otherBytes)
+	return n.valueBytes <= int64(m/32) || held <= float64(free)
 }
 
 // refuse returns an error that names a limit with which the store also has room for new keys.

@@ -48,7 +48,7 @@ func loadPrivately(ctx context.Context, real config.Standalone, from source, dir
 		return cmp.Or(loadKeys(ctx, real, from, dir, wall, nil, log), err) // which describes the damage better
 	}
 	memory, geometry := memoryPlan(real.Memory), real.Core.Geometry
-	need := importNeed{geometry: geometry, keyBytes: found.peakBytes, valueBytes: found.largestBytes}
+	need := importNeed{geometry: geometry, keyBytes: found.peakBytes, valueBytes: found.largestBytes, otherBytes: found.secondBytes}
 	if !need.valueFits(memory) {
 		return need.refuse(memory, fmt.Sprintf("the key %.60q has a value of %d bytes", found.largestKey, found.largestBytes))
 	}

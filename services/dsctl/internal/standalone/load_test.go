@@ -75,5 +75,6 @@ func TestKeyMemoryFollowsImport(t *testing.T) {
 // Release 0.4.0 imports strings of these lengths.
 func TestLongStringsFit(t *testing.T) {
 	require.Equal(t, importNeed{valueBytes: 17_000_000}.valueFits(64<<20), true)
+	require.Equal(t, importNeed{valueBytes: 15_000_000, otherBytes: 15_000_000}.valueFits(64<<20), true)
 	require.Equal(t, importNeed{valueBytes: 32 << 20}.valueFits(128<<20), true)
 }

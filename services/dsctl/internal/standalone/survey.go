@@ -46,6 +46,7 @@ type survey struct {
 
 	largestKey   string // has the longest string or member
 	largestBytes int64
+	secondBytes  int64 // of the next longest, or of the longest in a command, which the import holds too
 
 	// pinned is a bitmap of the names that must be imported: the policy protects them, or another key depends
 	// on them. A collision only keeps one more key.
@@ -189,11 +190,13 @@ func (s *survey) addCommand(words []string) {
 	if len(keys) > 0 {
 		for _, word := range words {
 			s.addValue(keys[0], int64(len(word)))
+			s.secondBytes = max(s.secondBytes, int64(len(word)))
 		}
 	}
 }
 
 func (s *survey) addValue(key string, bytes int64) {
+	s.secondBytes = max(s.secondBytes, min(bytes, s.largestBytes))
 	if bytes > s.largestBytes {
 		s.largestKey, s.largestBytes = key, bytes
 	}

@@ -91,7 +91,8 @@ func (f *sortedFile) find(db kv.DB, key []byte) (*record, error) {
 	return r, err
 }
 
-// drain returns all records, and releases their disk space as it goes. The file can only be closed afterwards.
+// drain returns all records, and releases their disk space as it goes. The file can only be closed
+// afterwards.
 func (f *sortedFile) drain() cursor {
 	f.index = nil
 	c := &fileCursor{f: f, source: f.file.Drain(), in: bufio.NewReaderSize(nil, cursorBytes)}

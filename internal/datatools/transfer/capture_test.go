@@ -76,7 +76,8 @@ func TestBackupSurvivesAFullBacklog(t *testing.T) {
 	require.Equal(t, file["0 k0"]+file["1 k1"]+file["0 k999"], last)
 }
 
-// The feed waits for the replica that may be intact, but the operator of a failing store needs the other keys.
+// The feed waits for the replica that may be intact, but the operator of a failing store needs the other
+// keys.
 func TestBackupWithACorruptKeyAndAServerDown(t *testing.T) {
 	t.Parallel()
 	c := startStore(t, embed.RouterConfig{})

@@ -39,8 +39,8 @@ func (s *Server) CountChanges() Changes {
 	return Changes{s.saves.writes.Load(), s.saves.flushes.Load()}
 }
 
-// ServeHidden serves a connection that has all permissions and is hidden from users: see probeHost. The caller
-// must close it before DumpKeeper.Finish returns.
+// ServeHidden serves a connection that has all permissions and is hidden from users: see probeHost. The
+// caller must close it before DumpKeeper.Finish returns.
 func (s *Server) ServeHidden(conn net.Conn) (closeConn func()) {
 	c, err := s.serveProbe(conn)
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 	"github.com/distributedstorage/ds/internal/command/acl"
 )
 
-// OverrideStoredPassword edits the rows of Store.SaveSetting, so that the next start gives the default user the
-// configured password. It is for rows that may be outdated. The other users stay.
+// OverrideStoredPassword edits the rows of Store.SaveSetting, so that the next start gives the default user
+// the configured password. It is for rows that may be outdated. The other users stay.
 func OverrideStoredPassword(rows map[string]string) {
 	delete(rows, "requirepass")
 	from, users, found := strings.Cut(rows[usersRow], "\x00")
@@ -18,8 +18,8 @@ func OverrideStoredPassword(rows map[string]string) {
 	}
 }
 
-// HasStoredPassword reports whether the rows of Store.SaveSetting make clients authenticate, if no password is
-// configured.
+// HasStoredPassword reports whether the rows of Store.SaveSetting make clients authenticate, if no password
+// is configured.
 func HasStoredPassword(rows map[string]string) bool {
 	from, snapshot, _ := strings.Cut(rows[usersRow], "\x00")
 	users := acl.New("")

@@ -11,8 +11,8 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/resp"
 )
 
-// syncKeepAlive is the period of the newlines that precede a dump, as in Redis. They keep proxies from closing
-// the connection, and reveal a client that has left.
+// syncKeepAlive is the period of the newlines that precede a dump, as in Redis. They keep proxies from
+// closing the connection, and reveal a client that has left.
 const syncKeepAlive = time.Second
 
 // StartSync implements resp.Host.

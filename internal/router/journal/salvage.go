@@ -21,8 +21,8 @@ import (
 // Salvage writes what is readable of the journal in from to the new directory to. It reports whether that is
 // the whole journal, which it is after flipped bits.
 //
-// Otherwise the result is a new journal with the given geometry, which must adopt the servers. It has the latest
-// readable users, settings and code, and the transactions that were committed after the damage.
+// Otherwise the result is a new journal with the given geometry, which must adopt the servers. It has the
+// latest readable users, settings and code, and the transactions that were committed after the damage.
 func Salvage(from, to string, geometry placement.Geometry) (whole bool, _ error) {
 	corrected := to + ".corrected"
 	defer os.RemoveAll(corrected)
@@ -70,8 +70,8 @@ func DeleteBallast(dir string) {
 	}
 }
 
-// scavenge fills an empty journal from the files in dir. A hint from before a gap is dropped: the gap may have
-// cleared it, and it would then revive a deleted key.
+// scavenge fills an empty journal from the files in dir. A hint from before a gap is dropped: the gap may
+// have cleared it, and it would then revive a deleted key.
 func (j *Journal) scavenge(dir string, geometry placement.Geometry) error {
 	first, end := []byte{ownPrefix}, []byte{endPrefix}
 	latest := latestRows{points: map[string]pebblefile.Operation{}}

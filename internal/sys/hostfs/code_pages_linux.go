@@ -8,11 +8,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// tightMemory is the container's limit in bytes below which the program's file may not fit into the page cache.
+// tightMemory is the container's limit in bytes below which the program's file may not fit into the page
+// cache.
 const tightMemory = 128 << 20
 
-// DisableCodeReadahead makes the kernel load only those pages of the program that it uses, if the container is
-// small. Otherwise each page fault reads 128 KiB, which evicts other code that is in use.
+// DisableCodeReadahead makes the kernel load only those pages of the program that it uses, if the container
+// is small. Otherwise each page fault reads 128 KiB, which evicts other code that is in use.
 func DisableCodeReadahead() {
 	memory := containerMemory()
 	if memory == 0 || memory >= tightMemory {

@@ -12,10 +12,11 @@ import (
 )
 
 // The files of a tmpfs count toward the container's memory limit, whatever size the tmpfs reports. At that
-// limit the kernel kills the process instead of failing a write. So the files get a fixed share of the memory,
-// which FS reports as the size of the disk.
+// limit the kernel kills the process instead of failing a write. So the files get a fixed share of the
+// memory, which FS reports as the size of the disk.
 
-// minProcessMemory is the bytes that the files leave to the process, unless they would get less than a quarter.
+// minProcessMemory is the bytes that the files leave to the process, unless they would get less than a
+// quarter.
 const minProcessMemory = 40 << 20
 
 // containerMemory returns the cgroup's memory limit in bytes, or 0 if there is none.
@@ -42,8 +43,8 @@ func shareMemory(memory, size int64) int64 {
 	return min(size, memory/2, max(memory/4, memory-minProcessMemory))
 }
 
-// limitUsage shrinks a tmpfs to share bytes. charged is the container's part of all tmpfs files: those of other
-// containers take none of its memory.
+// limitUsage shrinks a tmpfs to share bytes. charged is the container's part of all tmpfs files: those of
+// other containers take none of its memory.
 func limitUsage(u vfs.DiskUsage, share, charged uint64) vfs.DiskUsage {
 	free := min(u.AvailBytes, share-min(share, u.UsedBytes, charged))
 	return vfs.DiskUsage{TotalBytes: share, AvailBytes: free, UsedBytes: share - free}

@@ -7,7 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// tmpfsSize returns the bytes of the tmpfs that has dir or its nearest ancestor, or 0 for another file system.
+// tmpfsSize returns the bytes of the tmpfs that has dir or its nearest ancestor, or 0 for another file
+// system.
 func tmpfsSize(dir string) int64 {
 	var fs unix.Statfs_t
 	err := retryEINTR(func() error { return unix.Statfs(dir, &fs) })

@@ -32,8 +32,9 @@ type volumeModel struct {
 
 type savedDump struct{ value, contents string }
 
-// TestSharedVolumeHistories lets Redis and the store take turns on a volume. Each start must serve exactly the value
-// that the model predicts, which is never older than with Redis alone, or refuse for a reason in the model.
+// TestSharedVolumeHistories lets Redis and the store take turns on a volume. Each start must serve exactly
+// the value that the model predicts, which is never older than with Redis alone, or refuse for a reason in
+// the model.
 func TestSharedVolumeHistories(t *testing.T) {
 	for seed := range *volumeSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

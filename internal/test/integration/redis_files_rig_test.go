@@ -15,7 +15,8 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// sharedVolume is a directory on which Redis and the one-container store take turns, with the same directives.
+// sharedVolume is a directory on which Redis and the one-container store take turns, with the same
+// directives.
 type sharedVolume struct {
 	t          *testing.T
 	dir        string

@@ -50,8 +50,8 @@ func parseWALNumber(path string) uint32 {
 	return uint32(n)
 }
 
-// CheckLogs returns an error for the damage that Pebble would accept: in the manifest, or in the newest WAL. It
-// changes nothing, and accepts a torn write and a missing directory.
+// CheckLogs returns an error for the damage that Pebble would accept: in the manifest, or in the newest WAL.
+// It changes nothing, and accepts a torn write and a missing directory.
 func CheckLogs(dir string) error {
 	l, err := listFiles(dir)
 	if err != nil {

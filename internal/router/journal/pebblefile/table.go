@@ -15,8 +15,8 @@ import (
 // footerSuffix is the length of the version and the magic number, which follow the checksum in a footer.
 const footerSuffix = 12
 
-// correctingFile is an sstable that corrects a flipped bit in each read, also on disk. Pebble reads one block,
-// or the footer, at a time.
+// correctingFile is an sstable that corrects a flipped bit in each read, also on disk. Pebble reads one
+// block, or the footer, at a time.
 type correctingFile struct {
 	vfs.File
 	size int64

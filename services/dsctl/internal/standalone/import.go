@@ -17,9 +17,9 @@ import (
 	"github.com/distributedstorage/ds/services/dsctl/internal/volume"
 )
 
-// Redis' data is loaded into a private store in importingDir. Its renaming to replacingDir commits the import.
-// Once any earlier store is set aside, it becomes importedDir, and the nodes' directories move into place. So
-// no client sees a part of the keys, even after a crash.
+// Redis' data is loaded into a private store in importingDir. Its renaming to replacingDir commits the
+// import. Once any earlier store is set aside, it becomes importedDir, and the nodes' directories move into
+// place. So no client sees a part of the keys, even after a crash.
 const importingDir, replacingDir, importedDir = ".importing", ".replacing", ".imported"
 
 // importData imports the data of a Redis, if the directory has no store yet or --use-data asks for it. It

@@ -21,8 +21,8 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
-// This file compares the journal with the servers' files. In a copy of a running volume, they are from different
-// moments.
+// This file compares the journal with the servers' files. In a copy of a running volume, they are from
+// different moments.
 
 const salvageAdvice = "start with --salvage yes (DS_SALVAGE=true) to recover what is readable"
 
@@ -188,8 +188,8 @@ func (s *Store) checkJournal(j *journal.Journal) error {
 	return nil
 }
 
-// startRouter starts the router, unless that would drop a part of its journal. An error that damage has caused
-// names the remedy.
+// startRouter starts the router, unless that would drop a part of its journal. An error that damage has
+// caused names the remedy.
 func (s *Store) startRouter(ctx context.Context) error {
 	dir := filepath.Join(s.settings.Data, config.RouterDir)
 	err := journal.CheckLogs(dir)

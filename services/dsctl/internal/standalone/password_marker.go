@@ -13,8 +13,8 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/secret"
 )
 
-// passwordMarker returns the path of an empty file that exists while clients need a password. A journal that has
-// lost its end looks like an earlier copy, so a salvage needs evidence from outside the journal.
+// passwordMarker returns the path of an empty file that exists while clients need a password. A journal that
+// has lost its end looks like an earlier copy, so a salvage needs evidence from outside the journal.
 func passwordMarker(s *config.Standalone) string {
 	return filepath.Join(s.Data, serverDir(0), "password-required")
 }

@@ -19,8 +19,8 @@ import (
 // its final name.
 const salvagingDir, salvagedDir, stagedDir = ".salvaging", ".salvaged", "staged"
 
-// pendingLossFile, in the router's directory, has the cause of a loss until the router has adopted the servers
-// and recorded it.
+// pendingLossFile, in the router's directory, has the cause of a loss until the router has adopted the
+// servers and recorded it.
 const pendingLossFile = "pending-loss"
 
 func (s *salvage) stagedPath(names ...string) string {

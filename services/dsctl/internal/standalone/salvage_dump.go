@@ -94,7 +94,8 @@ func (c *dumpComparison) addKey(servers serverFiles, db kv.DB, key []byte) {
 	}
 }
 
-// stageDump replaces the staged journal by a new store with the dump's keys, and that journal's users and code.
+// stageDump replaces the staged journal by a new store with the dump's keys, and that journal's users and
+// code.
 func (s *salvage) stageDump(ctx context.Context, geometry placement.Geometry) error {
 	settings, path := s.settings, s.path(s.settings.Redis.Dump)
 	settings.Core.Geometry.Servers, settings.Core.Geometry.Duplication = uint16(len(s.servers)), geometry.Duplication

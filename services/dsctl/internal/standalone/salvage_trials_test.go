@@ -82,8 +82,8 @@ func (v sampleVolume) flipUsedBit(pattern string, random *rand.Rand) {
 	require.NoError(v, os.WriteFile(path, chosen, 0o600))
 }
 
-// requireNoLoss requires all keys, except those of the last write if the status reports their loss: damage at the
-// end of a log looks like a torn write.
+// requireNoLoss requires all keys, except those of the last write if the status reports their loss: damage at
+// the end of a log looks like a torn write.
 func (v sampleVolume) requireNoLoss() {
 	var readable, corrupt int
 	var reported bool

@@ -93,8 +93,8 @@ func sumNames(dir string) checksum {
 	return sumText(strings.Join(names, "/"))
 }
 
-// identifyRun returns the name of the latest options file in the router's directory, or "". Pebble writes a new
-// one whenever it opens the journal.
+// identifyRun returns the name of the latest options file in the router's directory, or "". Pebble writes a
+// new one whenever it opens the journal.
 func identifyRun(dir string) (name string) {
 	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {

@@ -156,8 +156,9 @@ func (s *State) Decide(choice config.DataChoice) Action {
 	return action
 }
 
-// isRestoreRequested reports whether the operator has both put a dump in place and added --use-data redis since
-// the last run. The contents alone can't show that, because the latest backup may be the store's own last dump.
+// isRestoreRequested reports whether the operator has both put a dump in place and added --use-data redis
+// since the last run. The contents alone can't show that, because the latest backup may be the store's own
+// last dump.
 func isRestoreRequested(r *record, f findings, choice config.DataChoice) bool {
 	if r == nil || f.dump == "" {
 		return false

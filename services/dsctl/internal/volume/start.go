@@ -133,7 +133,18 @@ func Inspect(ctx context.Context, settings *config.Standalone) (*State, error) {
 	if s.damage != nil && !hasValidChecksum(p.dump) { // a later Redis may write what the store can't read
 		s.dumpOrigin = corrupt
 	}
+	if s.logOrigin == replaced && s.isOwnLogCorrupt() {
+		s.logOrigin = corrupt
+	}
 	return s, ctx.Err()
+}
+
+// isOwnLogCorrupt reports whether the append-only file is a damaged copy of the final dump. A Redis would
+// have appended to it, or moved it to its directory.
+func (s *State) isOwnLogCorrupt() bool {
+	wasCopy := s.record.OwnLog && s.record.Log == s.record.Dump
+	isInPlace := statFile(s.logDir) == nil && measureFile(statFile(s.logFile)) == s.record.Bytes
+	return wasCopy && isInPlace && !hasValidChecksum(s.logFile)
 }
 
 // IsRecorded reports whether the volume has a record of Redis' files.
@@ -220,6 +231,9 @@ func (s *State) logIgnoredFiles(choice config.DataChoice, log *zap.Logger) {
 		log.Error("the dump is corrupt, and is not imported; the store serves its own data", file, zap.Error(s.damage))
 	case concurrent:
 		log.Warn("the dump dates from the store's last run, and is not imported; dsctl restore can load it", file)
+	}
+	if s.logOrigin == corrupt {
+		log.Error("the append-only file is corrupt, and is not imported; the store serves its own data", zap.String("file", s.logFile))
 	}
 	wasImported := s.record != nil && s.record.Imported
 	if choice == config.UseRedis && !wasImported {

@@ -249,8 +249,9 @@ func (w *World) PauseRouter(millis int64) {
 }
 
 // maxRounds bounds the rounds that follow from one event; more indicates a livelock. A pipeline of a few
-// thousand writes that wait for capacity takes three rounds for each.
-const maxRounds = 50_000
+// thousand writes that wait for capacity takes three rounds for each. On a deposed leader, a dump lists each
+// database of each partition, which takes up to 90,000 steps if it may send only one request at a time.
+const maxRounds = 200_000
 
 // Settle delivers frames and syncs disks, round by round in a fixed order, until only held work remains.
 func (w *World) Settle() {

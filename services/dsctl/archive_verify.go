@@ -28,7 +28,8 @@ func (c *archiveVerifyCmd) Run(s *session) error {
 		a.Progress = bar.showSegments
 		v, err = a.Verify(s.ctx, since)
 	}
-	switch bar.end(); {
+	bar.end()
+	switch {
 	case archive.IsDefect(err) && !errors.Is(err, archive.ErrTooNew):
 		err = fmt.Errorf("%w\n  the points from there to the next base can't be restored\n  %s", err, adviseOnDefect(s, a, v.To))
 		fallthrough

@@ -136,14 +136,14 @@ func (r *Router) ConnectLocal() (*link.Local, error) {
 		return nil, errors.New("the router in this process is not running")
 	}
 	own, other := link.NewLocal()
-	own.OfferErrandsTo(r.offerErrand)
+	own.OfferTasksTo(r.offerTask)
 	go r.servers.newLinkLocked(own).serveLocal()
 	return other, nil
 }
 
-// offerErrand reports whether one of the event loops will call run.
-func (r *Router) offerErrand(run func()) bool {
-	return slices.ContainsFunc(r.loops, func(l *netpoll.Loop) bool { return l.OfferErrand(run) })
+// offerTask reports whether one of the event loops will call run.
+func (r *Router) offerTask(run func()) bool {
+	return slices.ContainsFunc(r.loops, func(l *netpoll.Loop) bool { return l.OfferTask(run) })
 }
 
 // newLinkLocked registers a link. Its reader must call teardown.

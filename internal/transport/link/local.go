@@ -26,23 +26,23 @@ const (
 // goroutine. The handler may write in turn. That recursion is bounded: an Outbox that is writing only queues
 // further frames, so each Outbox is on a stack at most once.
 //
-// The frames that the handler declines go to the Reader's ErrandHandler, if an event loop has time to run it.
+// The frames that the handler declines go to the Reader's TaskHandler, if an event loop has time to run it.
 type Local struct{ in, out *pipe }
 
 // InlineHandler handles the first n frames in the goroutine that wrote them, and so must not block. Next
 // returns the remaining frames, or err. It never runs concurrently with itself or with the caller of Next.
 type InlineHandler func(frames [][]byte) (n int, err error)
 
-// ErrandHandler handles frames in place of the caller of Next, as an errand of an event loop. It may block.
+// TaskHandler handles frames in place of the caller of Next, as a task of an event loop. It may block.
 // Next returns its error. It never runs concurrently with the InlineHandler or with the caller of Next.
-type ErrandHandler func(frames [][]byte) error
+type TaskHandler func(frames [][]byte) error
 
 // pipe is one direction of a Local.
 //
 // Invariant: one goroutine at a time uses the Reader. Its own goroutine lends it by setting mu.idle, and gets
-// it back through wake. A writer borrows it by clearing mu.idle, and may pass it on to an errand.
+// it back through wake. A writer borrows it by clearing mu.idle, and may pass it on to a task.
 type pipe struct {
-	offerErrand func(run func()) bool // see Local.OfferErrandsTo
+	offerTask func(run func()) bool // see Local.OfferTasksTo
 
 	wake chan struct{} // ends the reader's wait
 	room chan struct{} // signaled when a blocked Write should try again
@@ -103,7 +103,7 @@ func (l *Local) TryWrite(b []byte) (int, error) {
 		p.mu.idle = nil
 		p.mu.Unlock()
 		r.handleInline()
-		passedOn := p.passToErrand(r)
+		passedOn := p.passToTask(r)
 		p.mu.Lock()
 		if !passedOn {
 			p.mu.idle = r
@@ -113,18 +113,18 @@ func (l *Local) TryWrite(b []byte) (int, error) {
 	return n, nil
 }
 
-// OfferErrandsTo has the peer's ErrandHandler run through offer, which is like netpoll.Loop.OfferErrand. Call
+// OfferTasksTo has the peer's TaskHandler run through offer, which is like netpoll.Loop.OfferTask. Call
 // it before the first write.
-func (l *Local) OfferErrandsTo(offer func(run func()) bool) { l.out.offerErrand = offer }
+func (l *Local) OfferTasksTo(offer func(run func()) bool) { l.out.offerTask = offer }
 
-// passToErrand reports whether an errand will handle the frames that a borrowed Reader has declined, and then
+// passToTask reports whether a task will handle the frames that a borrowed Reader has declined, and then
 // return the Reader.
-func (p *pipe) passToErrand(r *Reader) bool {
-	if p.offerErrand == nil || r.errand == nil || len(r.declined) == 0 || r.inlineErr != nil {
+func (p *pipe) passToTask(r *Reader) bool {
+	if p.offerTask == nil || r.task == nil || len(r.declined) == 0 || r.inlineErr != nil {
 		return false
 	}
-	return p.offerErrand(func() {
-		r.inlineErr, r.declined = r.errand(r.declined), nil
+	return p.offerTask(func() {
+		r.inlineErr, r.declined = r.task(r.declined), nil
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.mu.idle = r
@@ -233,8 +233,8 @@ func (l *Local) RemoteAddr() net.Addr { return l.LocalAddr() }
 // SetInlineHandler registers h, which only a Local calls. The caller of Next may call it.
 func (r *Reader) SetInlineHandler(h InlineHandler) { r.inline = h }
 
-// SetErrandHandler registers h beside an InlineHandler. The caller of Next may call it.
-func (r *Reader) SetErrandHandler(h ErrandHandler) { r.errand = h }
+// SetTaskHandler registers h beside an InlineHandler. The caller of Next may call it.
+func (r *Reader) SetTaskHandler(h TaskHandler) { r.task = h }
 
 // nextLocal is Next for a Local.
 func (r *Reader) nextLocal(l *Local) ([][]byte, error) {

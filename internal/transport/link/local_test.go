@@ -88,17 +88,17 @@ func TestLocalHandlesShortWritesInline(t *testing.T) {
 	})
 }
 
-// Later frames and the end of the link wait for an errand, whose error ends the reader.
-func TestLocalPassesDeclinedFramesToAnErrand(t *testing.T) {
+// Later frames and the end of the link wait for a task, whose error ends the reader.
+func TestLocalPassesDeclinedFramesToATask(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := newLocalEnds()
 		defer a.out.Close()
-		var errand func()
+		var task func()
 		var handled []string
 		var failure error
-		a.out.conn.(*Local).OfferErrandsTo(func(run func()) bool { errand = run; return true })
-		b.in.SetErrandHandler(func(batch [][]byte) error {
-			handled = append(append(handled, "errand:"), texts(t, batch)...)
+		a.out.conn.(*Local).OfferTasksTo(func(run func()) bool { task = run; return true })
+		b.in.SetTaskHandler(func(batch [][]byte) error {
+			handled = append(append(handled, "task:"), texts(t, batch)...)
 			return failure
 		})
 		b.serve(func([][]byte) (int, error) { return 0, nil }, func(batch [][]byte) {
@@ -109,15 +109,15 @@ func TestLocalPassesDeclinedFramesToAnErrand(t *testing.T) {
 		a.send("3")
 		synctest.Wait()
 		require.Equal(t, len(handled), 0)
-		errand()
+		task()
 		synctest.Wait()
-		require.Equal(t, strings.Join(handled, " "), "errand: 1 2 reader: 3")
+		require.Equal(t, strings.Join(handled, " "), "task: 1 2 reader: 3")
 
 		failure = errors.New("the disk failed")
 		a.send("4")
 		a.out.Close()
 		synctest.Wait()
-		errand()
+		task()
 		<-b.done
 		require.ErrorIs(t, b.err, failure)
 	})
@@ -137,14 +137,14 @@ func TestLocalKeepsOrder(t *testing.T) {
 			due[w]++
 		}
 	}
-	a.out.conn.(*Local).OfferErrandsTo(func(run func()) bool {
+	a.out.conn.(*Local).OfferTasksTo(func(run func()) bool {
 		accepted := rand.N(2) == 0
 		if accepted {
 			go run()
 		}
 		return accepted
 	})
-	b.in.SetErrandHandler(func(batch [][]byte) error { handle(batch); return nil })
+	b.in.SetTaskHandler(func(batch [][]byte) error { handle(batch); return nil })
 	b.serve(func(batch [][]byte) (int, error) {
 		n := rand.N(len(batch) + 1)
 		handle(batch[:n])

@@ -45,7 +45,7 @@ type Reader struct {
 
 	// Only for a Local.
 	inline    InlineHandler
-	errand    ErrandHandler
+	task      TaskHandler
 	declined  [][]byte // the frames that inline has left for Next
 	inlineErr error
 }

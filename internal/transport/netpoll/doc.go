@@ -8,7 +8,7 @@
 //
 // With several loops, each writes the replies of its own connections: see Loop.TakeOverWrites.
 //
-// Under light load, a loop runs short work of other goroutines between iterations: see Loop.OfferErrand.
+// Under light load, a loop runs short work of other goroutines between iterations: see Loop.OfferTask.
 //
 // A process that does little else calls Dedicate, which reduces the overhead of the Go scheduler.
 //

@@ -88,7 +88,7 @@ type Loop struct {
 
 	takesWrites bool // see TakeOverWrites
 	writesTaken atomic.Int64
-	errands     errands
+	tasks       tasks
 
 	// Only the loop's goroutine accesses these.
 	priorityQueue []*Socket // ready sockets that are served first
@@ -112,11 +112,11 @@ func New() (*Loop, error) {
 }
 
 // Run runs the event loop until Close. It calls submit once per iteration, with all its inputs. It does not
-// wait for an errand that blocks.
+// wait for a task that blocks.
 func (l *Loop) Run(submit func([]step.Input)) {
 	t, closed := new(Batch), make(chan struct{})
-	l.errands.resume = func() { l.iterate(t, submit, closed) }
-	go l.errands.resume()
+	l.tasks.resume = func() { l.iterate(t, submit, closed) }
+	go l.tasks.resume()
 	<-closed
 }
 
@@ -135,9 +135,9 @@ func (l *Loop) iterate(t *Batch, submit func([]step.Input), closed chan<- struct
 			return
 		}
 		l.fillBatch(t)
-		lightLoad := len(t.Inputs) <= maxErrandInputs && len(l.queue) == 0
+		lightLoad := len(t.Inputs) <= maxTaskInputs && len(l.queue) == 0
 		if lightLoad {
-			l.errands.startAccepting()
+			l.tasks.startAccepting()
 		}
 		if len(t.Inputs) > 0 {
 			submit(t.Inputs)
@@ -145,7 +145,7 @@ func (l *Loop) iterate(t *Batch, submit func([]step.Input), closed chan<- struct
 		t.reset()
 		spare = l.writeTaken(spare)
 		l.runActions()
-		replaced := l.errands.runAccepted()
+		replaced := l.tasks.runAccepted()
 		if replaced {
 			return
 		}

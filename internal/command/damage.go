@@ -56,7 +56,7 @@ func salvage(r *Record, e *Env) (saved int, note string) {
 const nothingSalvaged = "nothing was left, so the key is deleted"
 
 // salvageDocument turns the key into a list of the intact stretches of its text. A document that lacks a
-// part is not valid, and any repair would give applications data that nobody wrote.
+// part is not valid, and any repair would give applications data that no client wrote.
 func salvageDocument(r *Record, e *Env) (saved int, note string) {
 	damaged, parts := e.Trees.OpenDamaged(r.Value), e.newCollection()
 	var part []byte

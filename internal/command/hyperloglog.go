@@ -47,7 +47,8 @@ func (r *Record) mergeSketchInto(union *hyperloglog.Registers, e *Env) string {
 	if s == nil {
 		return text
 	}
-	if e.Trees.Charge(sketchWork); !s.MergeInto(union) {
+	e.Trees.Charge(sketchWork)
+	if !s.MergeInto(union) {
 		return errCorruptSketch
 	}
 	return ""

@@ -213,7 +213,8 @@ func incrBy(r *Record, a *Args, e *Env) Reply {
 	n := int64(0)
 	if r.Live {
 		var ok bool
-		if n, ok = ParseInt(r.readWhole(e)); !ok {
+		n, ok = ParseInt(r.readWhole(e))
+		if !ok {
 			return errorReply(ErrNotInteger)
 		}
 	}

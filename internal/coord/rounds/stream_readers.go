@@ -106,7 +106,8 @@ func (s *streamReaders) enter(w *Waiter) {
 func (s *streamReaders) leave(w *Waiter) {
 	for _, p := range w.reads {
 		l, g := p.list, p.group
-		if g.readers--; g.readers == 0 && l.groups[g.read] == g {
+		g.readers--
+		if g.readers == 0 && l.groups[g.read] == g {
 			delete(l.groups, g.read)
 		}
 		if l.places.Remove(p.element); l.places.Len() == 0 {

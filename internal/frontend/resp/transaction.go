@@ -243,7 +243,7 @@ func (h *transactionHandler) exec(c *call) {
 
 // runAhead runs CLIENT KILL before the atomic step, which would otherwise hand what it pushes to a blocked client
 // that is about to be killed. It passes no command that the session runs later and whose result it could change.
-// The caller must rule out WATCH, because an aborted transaction kills nobody.
+// The caller must rule out WATCH, because an aborted transaction kills no client.
 func (h *transactionHandler) runAhead(client *clientState) {
 	for i := range h.tx.commands {
 		switch it := &h.tx.commands[i]; {

@@ -29,7 +29,7 @@ func binariesOf(release string) testbed.Binaries {
 
 // Clients keep working while a store of the last release is upgraded as the manual describes, and
 // downgraded again. Routers and servers of both releases thus talk to each other and open each other's
-// volumes, because nobody raises the format level.
+// volumes, because the format level is not raised.
 func TestUpgradeAndBack(t *testing.T) {
 	old := binariesOf(lastRelease(t))
 	t.Parallel()

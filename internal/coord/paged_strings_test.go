@@ -20,8 +20,10 @@ func newTrafficRig(t *testing.T) *trafficRig {
 	q := &trafficRig{queueRig: newQueueRig(t)}
 	q.onFrame = func(_ step.LinkID, f *wire.Frame) {
 		q.bytes += len(f.Value)
-		if f.Type == wire.Read && f.Code != wire.ReadHead {
-			q.bytes += len(q.stored[string(rune(f.DB))+string(f.Key)].Value)
+		length := len(q.stored[string(rune(f.DB))+string(f.Key)].Value)
+		returnsValue := f.Code == wire.ReadFull || f.Code != wire.ReadHead && length <= wire.LargeValue
+		if f.Type == wire.Read && returnsValue {
+			q.bytes += length
 		}
 	}
 	return q
@@ -66,4 +68,18 @@ func TestPartialAccessCostsWhatItTouches(t *testing.T) {
 			t.Errorf("%s moves %d bytes, want at most %d", template, q.bytes/times, limit)
 		}
 	}
+}
+
+// A string that was only written whole stays in one record. Reads of its parts fetch it once, not each time.
+func TestPartialReadsShareOneFetch(t *testing.T) {
+	const size = 10_000_000
+	q := newTrafficRig(t)
+	q.core.base.Config.MaxValue = size
+	q.run("set k " + strings.Repeat("x", size))
+	q.bytes = 0
+	for offset := 0; offset < size; offset += size / 5 {
+		require.Equal(t, q.run(fmt.Sprint("getbit k ", 8*offset+1)), "1")
+		require.Equal(t, q.run(fmt.Sprint("getrange k ", offset, offset+2)), "xxx")
+	}
+	require.Equal(t, q.bytes, size)
 }

@@ -29,7 +29,8 @@ type fetchedAt struct {
 	millis int64 // monotonic
 }
 
-// maxFetchCacheBytes limits the cache, as does a quarter of Config.LargeBytes. One value may take an eighth.
+// maxFetchCacheBytes limits the cache, as does a quarter of Config.LargeBytes. One value may take all of it,
+// because it displaces about as many bytes as its own fetch has moved.
 const maxFetchCacheBytes = 16 << 20
 
 // get returns the value of the record that o has found, or nil.
@@ -39,7 +40,7 @@ func (f *FetchCache) get(o *Op) []byte { return f.values[fetchedRecord{o.DB, o.H
 func (f *FetchCache) put(b *step.Base, o *Op, head kv.Head, value []byte) {
 	limit, n := min(maxFetchCacheBytes, b.Config.LargeBytes/4), int64(len(value))
 	record := fetchedRecord{o.DB, o.Hash, head}
-	if b.Config.HotBytes == 0 || n <= wire.LargeValue || n > limit/8 || f.values[record] != nil {
+	if b.Config.HotBytes == 0 || n <= wire.LargeValue || n > limit || f.values[record] != nil {
 		return
 	}
 	for f.bytes+n > limit {

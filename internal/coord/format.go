@@ -13,8 +13,8 @@ const largeEditMillis = 60 * 60 * 1000
 
 // Level returns the format level that clients may use.
 func (c *Core) Level() kv.FormatLevel {
-	if c.fencing.Suspended() { // an empty journal is then no sign of a new store
-		return c.peers.Format.Level
+	if c.fencing.Suspended() { // an empty journal is then no sign of a new store, nor of a low level
+		return max(c.peers.Format.Level, c.fencing.VolumeLevel)
 	}
 	return c.base.Level
 }

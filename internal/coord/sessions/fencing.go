@@ -8,6 +8,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/coord/scrub"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
@@ -31,6 +32,8 @@ type Fencing struct {
 	stored   Fenced // the reason stored in the journal since the latest adoption
 	Adoption Adoption
 	Mismatch GeometryMismatch
+	// VolumeLevel is the highest format level in the hellos that this router has compared with its journal.
+	VolumeLevel kv.FormatLevel
 }
 
 // Fenced is the reason why a router must not serve.

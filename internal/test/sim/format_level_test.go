@@ -194,6 +194,22 @@ func TestAdoptionKeepsTheLevel(t *testing.T) {
 	s.expect("OK", s.requestIn(0, "set k v"))
 }
 
+// A router that has lost its volume must not tell clients that JSON is unknown, nor operators that they can
+// downgrade.
+func TestSuspendedRouterShowsTheLevelOfItsServers(t *testing.T) {
+	s := newHarness(t, nil)
+	s.Pass(100)
+	s.Servers[2].Kill()
+	for _, adopt := range []bool{false, true} {
+		s.Router.Kill()
+		s.Router.Wipe()
+		s.Config.Adopt = adopt
+		s.restart()
+		require.Equal(t, s.Router.core.Standing().Collecting, adopt)
+		s.wantLevel(kv.NewestLevel)
+	}
+}
+
 func TestUpgradeNamesOutdatedProcesses(t *testing.T) {
 	s := newUpgradedStore(t)
 	s.Servers[1].connectWithProtocol(lastProtocol)

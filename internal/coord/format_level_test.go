@@ -128,3 +128,28 @@ func TestServerWithCollectionsRaisesTheLevel(t *testing.T) {
 		t.Error("the outdated server keeps its session")
 	}
 }
+
+// A store whose third server has yet to connect only offers the newest level.
+func TestNewStoreWithdrawsItsOffer(t *testing.T) {
+	for name, meet := range map[string]func(*rig){
+		"a router of an earlier release ran in between": func(r *rig) {
+			r.core.base.Config.Epoch++
+			r.rows[string(r.core.journal.LongKey('l', r.core.base.Config.Epoch))] = nil
+			r.restart(t)
+		},
+		"the third server has records": func(r *rig) {
+			hello := wire.Append(nil, &wire.Frame{Type: wire.Hello, Seq: 1, Session: &wire.Session{
+				Protocol: wire.OldestProtocol, Later: wire.ProtocolVersion - wire.OldestProtocol,
+				Lanes: 1, Number: 2, Store: kv.ID{9, 2}, Highest: r.core.hints.Versions.NextVersion(),
+			}})
+			r.step(step.Input{Kind: step.InHello, Link: 3, Bytes: hello})
+		},
+	} {
+		r := newStore(t, wire.ProtocolVersion, wire.ProtocolVersion)
+		require.Equal(t, r.core.Level(), kv.NewestLevel)
+		meet(r)
+		if level := r.core.Level(); level != kv.LevelStrings {
+			t.Errorf("%s: the level is %d", name, level)
+		}
+	}
+}

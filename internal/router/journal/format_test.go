@@ -58,3 +58,14 @@ func TestFollowerRaisesFormatWithLevel(t *testing.T) {
 		wantFormat(t, fs, levelFormat(level))
 	}
 }
+
+// A member that has lost its volume learns the level from a snapshot.
+func TestSnapshotRaisesFormatWithLevel(t *testing.T) {
+	fs := vfs.NewMem()
+	from, to := newHintRun(t, vfs.NewMem()), newHintRun(t, fs)
+	from.setRow(string(rows.LevelKey(kv.NewestLevel)), "")
+	from.commitBatch(0)
+	installSnapshot(t, from, to)
+	require.Equal(t, to.j.Level(), kv.NewestLevel)
+	wantFormat(t, fs, levelFormat(kv.NewestLevel))
+}

@@ -65,6 +65,21 @@ func (r *hintRun) commitStep(step []byte, cut uint64) error {
 	})
 }
 
+func installSnapshot(t *testing.T, from, to *hintRun) {
+	it, err := from.j.OpenSnapshot()
+	require.NoError(t, err)
+	install, valid := &routers.Install{At: routers.Position{Index: 1}}, it.First()
+	require.NoError(t, to.j.StageSnapshot(0, &install.At, func() (key, value []byte, _ error) {
+		if valid {
+			key, value = slices.Clone(it.Key()), slices.Clone(it.Value())
+			valid = it.Next()
+		}
+		return key, value, nil
+	}))
+	require.NoError(t, it.Close())
+	require.NoError(t, to.j.Write(&routers.Write{Install: install}))
+}
+
 func (r *hintRun) changeRandomRows(random *rand.Rand) {
 	for range 1 + random.IntN(4) {
 		switch key, n := makeHintKey(random.IntN(12)), random.IntN(50); {
@@ -165,18 +180,7 @@ func TestSnapshotOfPendingRows(t *testing.T) {
 	to.setRow(makeHintKey(2), "replaced")
 	to.commitBatch(0)
 
-	it, err := from.j.OpenSnapshot()
-	require.NoError(t, err)
-	install, valid := &routers.Install{At: routers.Position{Index: 1}}, it.First()
-	require.NoError(t, to.j.StageSnapshot(0, &install.At, func() (key, value []byte, _ error) {
-		if valid {
-			key, value = slices.Clone(it.Key()), slices.Clone(it.Value())
-			valid = it.Next()
-		}
-		return key, value, nil
-	}))
-	require.NoError(t, it.Close())
-	require.NoError(t, to.j.Write(&routers.Write{Install: install}))
+	installSnapshot(t, from, to)
 	checkRows(t, to.j, from.rows)
 	to.deleteRow(makeHintKey(1))
 	to.commitBatch(0)

@@ -268,6 +268,16 @@ func TestStringsStayFlatUntilTheUpgrade(t *testing.T) {
 	}
 }
 
+// The client port hides JSON, but a command may have passed it before a new store withdrew its offer.
+func TestDocumentDoesNotRaiseTheLevel(t *testing.T) {
+	s := newUpgradedStore(t)
+	s.send(false, "json.set k $ 1")
+	s.Pass(100)
+	s.want("0", "exists k")
+	s.wantLevel(kv.LevelStrings)
+	s.wantVolumes(kv.LevelStrings)
+}
+
 // A crash or failover interrupts the upgrade at a random point. The level survives if the upgrade was
 // acknowledged or has reached a volume, and all volumes end at the router's level.
 func TestUpgradeWithCrashes(t *testing.T) {

@@ -112,3 +112,17 @@ func TestCollectionIsRefusedIfMarkerCannotBeWritten(t *testing.T) {
 		t.Errorf("the outcome is %+v, %v", outcome[0], err)
 	}
 }
+
+// The marker alone keeps the level of a volume that has no record of that level.
+func TestRaisedLevelSurvivesReopening(t *testing.T) {
+	mem := vfs.NewMem()
+	s := open(t, mem)
+	require.NoError(t, s.RaiseLevel(kv.LevelDocuments))
+	require.NoError(t, s.RaiseLevel(kv.LevelCollections))
+	require.Success(t)(s.SetLayout([]byte("layout")))
+	require.NoError(t, s.Close())
+	s = open(t, mem)
+	defer s.Close()
+	require.Equal(t, s.Level(), kv.LevelDocuments)
+	require.Equal(t, strings.HasPrefix(readMarker(t, mem), "server 4 "), true)
+}

@@ -79,6 +79,28 @@ func TestArchiveWithoutAFirstPointIsLate(t *testing.T) {
 	require.Equal(t, r.Status(r.now), nil)
 }
 
+// An archiver exits if it needs the operator, so the status does not wait for the alarm.
+func TestFailedArchiverNeedsAttentionAtOnce(t *testing.T) {
+	r := archiveRun{now: archiveEpoch}
+	countProblems := func() int {
+		report := Report{Now: r.now}
+		report.AddArchive(r.Status(r.now))
+		return len(report.Problems)
+	}
+	r.pass(1, currentPoint)
+	r.Report(Archive{Location: "s3://b", Newest: r.now, Error: "an upload timed out"}, r.now)
+	require.Equal(t, countProblems(), 0)
+
+	r.Expect("s3://b", "access denied", r.now)
+	require.Equal(t, countProblems(), 1)
+	r.Report(Archive{Location: "s3://b", Error: "access denied"}, r.now) // the next attempt
+	require.Equal(t, countProblems(), 1)
+	require.Equal(t, r.Status(r.now).Late, false)
+
+	r.pass(1, currentPoint)
+	require.Equal(t, countProblems(), 0)
+}
+
 func TestFirstBasePostponesTheAlarm(t *testing.T) {
 	for name, c := range map[string]struct {
 		reports  int // seconds

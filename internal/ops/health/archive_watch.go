@@ -26,6 +26,8 @@ type ArchiveStatus struct {
 	// Due is the time from which the archive is late, unless a newer restore point is reported.
 	Due  int64 `json:"due"`
 	Late bool  `json:"late"`
+	// Failed says that the archiver has exited with Error, and that none has worked since.
+	Failed bool `json:"failed,omitempty"`
 }
 
 // ArchiveWatch decides when an archive is late, and when its status must be stored. The router does this,
@@ -66,6 +68,7 @@ func (w *ArchiveWatch) Report(a Archive, now int64) {
 		s.Due = max(s.Due, min(a.Newest, now)+archiveLateMillis)
 	}
 	s.Archive, s.Reported = a, now
+	s.Failed = s.Failed && a.Error != ""
 }
 
 // Expect starts the watch for an archiver that may never report. failure is why it has exited, or empty.
@@ -75,6 +78,7 @@ func (w *ArchiveWatch) Expect(location, failure string, now int64) {
 	}
 	if failure != "" {
 		w.status.Error, w.status.Base, w.status.Reported = printable(failure), false, now
+		w.status.Failed = true
 	}
 }
 
@@ -116,14 +120,17 @@ func (r *Report) AddArchive(s *ArchiveStatus) {
 		return
 	}
 	r.addArchiveSpace(&s.Archive)
+	failure := strings.TrimSuffix(s.Error, ".") + "."
 	if !s.Late {
+		if s.Failed {
+			r.Add(Problem{Needy, "The archiver has failed", "New writes are not backed up. It reports: " + failure})
+		}
 		return
 	}
 	about := "It has no restore point yet. "
 	if s.Newest != 0 {
 		about = "Its newest restore point is " + Span((r.Now-s.Newest)/1000) + " old. "
 	}
-	failure := strings.TrimSuffix(s.Error, ".") + "."
 	switch silence := r.Now - s.Reported; {
 	case silence >= archiveSilentMillis:
 		about += "The archiver has not reported for " + Span(silence/1000) + ": start it, or end the archive with \"dsctl archive stop\"."

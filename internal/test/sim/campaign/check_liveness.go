@@ -128,12 +128,14 @@ func (lc *livenessChecker) lastUnhealthy(c *oracle.Call) int64 {
 	if c.Key == oracle.AllKeys {
 		return last
 	}
-	// A range needs one replica of each of its partitions, so it may wait for one that has no healthy replica.
+	// A range needs a clean replica of each of its partitions, so it may wait while none of those is healthy.
 	if c.In.Op == step.OpListRange {
 		for p := c.In.Hash.Partition(); p <= c.In.Partition; p++ {
 			healthiest := lc.now()
 			for _, n := range lc.w.Holders(p) {
-				healthiest = min(healthiest, lc.unhealthyAt[n])
+				if !lc.internals().Dirty(n, p) {
+					healthiest = min(healthiest, lc.unhealthyAt[n])
+				}
 			}
 			last = max(last, healthiest)
 		}

@@ -339,3 +339,29 @@ func TestCopyWaitsForTheJournal(t *testing.T) {
 	s.want("value", "eval b : return redis.call('get', KEYS[1])")
 	s.requireIdle()
 }
+
+// A transaction reads the head of a large value, and waits for another key. Meanwhile the value expires, and its
+// only replica is wiped. The lost response is then no evidence for a reply.
+func TestReplicaIsWipedBeforeATransactionFetches(t *testing.T) {
+	s := newHarness(t, func(c *step.Config) {
+		c.Geometry, c.HotBytes, c.MaxValue, c.AwayMillis = placement.New(3, 0, 4), 0, 1<<20, 60_000
+	})
+	large, other := s.findKey(true), s.findKey(false)
+	s.want("OK", "set "+large+" "+strings.Repeat("v", 2*wire.LargeValue)+" px 500")
+	s.want("OK", "set "+other+" v")
+	s.Pass(100)
+	s.Servers[0].HoldOut, s.Servers[1].HoldOut = true, true
+	txn := s.send(false, "get "+large, "get "+other)
+	s.Pass(12_000) // until the journal has a time after the expiry
+
+	s.Servers[2].Kill()
+	s.Servers[2].Wipe()
+	must(s.Servers[2].Start())
+	s.Pass(100)
+	s.Servers[2].Kill()
+	s.Pass(100)
+	s.Servers[0].Release()
+	s.Servers[1].Release()
+	s.Pass(1000)
+	s.wantAnswers("NOSERVER", txn)
+}

@@ -39,6 +39,9 @@ func (c *Core) AuditBounds() error {
 	if err := c.auditMediumValues(); err != nil {
 		return err
 	}
+	if r := &c.work.Memory; r.Used == 0 && r.Waiting() > 0 {
+		return fmt.Errorf("%d reservations wait for the memory for large values, although none is in use", r.Waiting())
+	}
 	if r := &c.work.Memory; r.Used-r.Handed > c.work.Memory.Limit {
 		return c.auditLargeMemory()
 	}

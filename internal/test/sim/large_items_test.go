@@ -94,6 +94,25 @@ func TestBurstCommitsWithoutItsPages(t *testing.T) {
 	}
 }
 
+// A round that has read a burst returns its memory before it ends. A read that waits for that memory must get it.
+func TestReadGetsTheMemoryOfABurst(t *testing.T) {
+	const size = 2 * wire.LargeValue
+	s := newHarness(t, func(c *step.Config) {
+		c.Trees, c.ReplicatedJournal, c.HotBytes = tree.DefaultConfig(), true, 0
+		c.MaxValue, c.LaneBytes, c.LargeBytes, c.TxnBytes = 1<<20, 16<<20, size, 128<<20
+	})
+	value := strings.Repeat("v", size)
+	s.want("OK", "mset a "+value+" b "+value)
+	s.Pass(100)
+	push := jobCommand(size)
+	tags := []uint64{s.startCommand(push), s.startCommand("getbit b 1")}
+	for range 2 {
+		tags = append(tags, s.startCommand(push), s.submit(jobTransaction(size)), s.startCommand("getbit a 1"))
+	}
+	s.requireIdle()
+	s.awaitSuccess(tags...)
+}
+
 func TestSessionIsOneRecord(t *testing.T) {
 	x := newJobsWorld()
 	defer x.Close()

@@ -312,3 +312,40 @@ func forkRecord(r Record) Record {
 	r.Writes, r.Buf, r.ownsValue, r.unwatchedWrites, r.Regrouped = 0, nil, false, 0, false
 	return r
 }
+
+// In a transaction that lacks pages, COPY makes an incomplete value. The next command must not panic on it.
+func TestCommandAfterIncompleteCopy(t *testing.T) {
+	cfg := tree.Config{
+		PageBytes: 64, FlatBytes: 64, BufferBytes: 64, CheckpointBytes: 200, CheckpointChanges: 8, MaxRecordBytes: 2000,
+		MaxDirtyNodes: 60, Work: 1 << 16, CacheBytes: 1 << 20,
+	}
+	text := strings.Repeat("x", 800)
+	s := newPagedKeyspace(t, cfg)
+	s.do("json.set", "document", "$", `{"n":0,"text":"`+text+`"}`)
+	for range 2 { // the second edit moves the pieces out of the record
+		s.do("json.numincrby", "document", "$.n", "1")
+	}
+	s.do("append", "string", text)
+	for source, lines := range map[string][]string{
+		"document": {"json.get copy $.n", "json.numincrby copy $.n 1", "json.mset copy $.n 2", "dump copy"},
+		"string":   {"get copy", "strlen copy", "append copy x", "setbit copy 9 1", "bitcount copy", "dump copy"},
+	} {
+		for _, line := range lines {
+			s.dropCache(cfg)
+			from, to := forkRecord(s.records[source]), Record{}
+			e := &Env{MaxValue: s.maxValue, Trees: &tree.Reader{Cache: s.cache}, Txn: s, Level: s.level, FlatBytes: cfg.FlatBytes}
+			argv := bytes.Fields([]byte(line))
+			c := Table[slices.IndexFunc(Table, func(c *Command) bool { return c.Name == string(argv[0]) })]
+			args := make([]Args, 1)
+			c.ParseArgs(argv, &args[0], 16)
+			e.Trees.Begin()
+			tree.Run(func() {
+				from.copyCollectionTo(&to, e)
+				c.Do([]*Record{&to}, args, e, nil)
+			})
+			if !e.Trees.Lacks() {
+				t.Errorf("%s: the run has all pages of the %s", line, source)
+			}
+		}
+	}
+}

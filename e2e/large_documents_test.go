@@ -12,9 +12,9 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Many clients at once read, and then patch, every value in a document of 5 MB. Each client has its own document.
-// No container may exceed its memory limit from docker-compose.yml. DS_DOCUMENT_CLIENTS=100 takes a minute
-// on an idle machine.
+// Many clients at once read, and then patch, every value in a document of 5 MB. Each client has its own
+// document. No container may exceed its memory limit from docker-compose.yml. DS_DOCUMENT_CLIENTS=100 takes
+// a minute on an idle machine.
 func TestRecursivePathsInLargeDocuments(t *testing.T) {
 	needDocker(t)
 	clients, err := strconv.Atoi(os.Getenv("DS_DOCUMENT_CLIENTS"))

@@ -315,10 +315,8 @@ func forkRecord(r Record) Record {
 
 // In a transaction that lacks pages, COPY makes an incomplete value. The next command must not panic on it.
 func TestCommandAfterIncompleteCopy(t *testing.T) {
-	cfg := tree.Config{
-		PageBytes: 64, FlatBytes: 64, BufferBytes: 64, CheckpointBytes: 200, CheckpointChanges: 8, MaxRecordBytes: 2000,
-		MaxDirtyNodes: 60, Work: 1 << 16, CacheBytes: 1 << 20,
-	}
+	cfg := tinyDocuments
+	cfg.PageBytes = 64
 	text := strings.Repeat("x", 800)
 	s := newPagedKeyspace(t, cfg)
 	s.do("json.set", "document", "$", `{"n":0,"text":"`+text+`"}`)

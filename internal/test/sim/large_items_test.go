@@ -14,13 +14,13 @@ import (
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-// newJobsWorld returns a world with the production sizes of collections, and a journal that counts as two disks.
-func newJobsWorld() *pagedWorld {
-	return newListsWorld(0, func(c *step.Config) {
-		c.Trees, c.ReplicatedJournal, c.HotBytes = tree.DefaultConfig(), true, 1<<20
-		c.MaxValue, c.LaneBytes, c.LargeBytes, c.TxnBytes = 1<<20, 16<<20, 32<<20, 128<<20
-	})
+// configureForJobs selects the production sizes of collections, and a journal that counts as two disks.
+func configureForJobs(c *step.Config) {
+	c.Trees, c.ReplicatedJournal, c.HotBytes = tree.DefaultConfig(), true, 1<<20
+	c.MaxValue, c.LaneBytes, c.LargeBytes, c.TxnBytes = 1<<20, 16<<20, 32<<20, 128<<20
 }
+
+func newJobsWorld() *pagedWorld { return newListsWorld(0, configureForJobs) }
 
 func jobCommand(size int) string { return "lpush list " + strings.Repeat("j", size) }
 
@@ -94,12 +94,12 @@ func TestBurstCommitsWithoutItsPages(t *testing.T) {
 	}
 }
 
-// A round that has read a burst returns its memory before it ends. A read that waits for that memory must get it.
+// A round that has read a burst returns its memory before it ends. A read that waits for it must get it.
 func TestReadGetsTheMemoryOfABurst(t *testing.T) {
 	const size = 2 * wire.LargeValue
 	s := newHarness(t, func(c *step.Config) {
-		c.Trees, c.ReplicatedJournal, c.HotBytes = tree.DefaultConfig(), true, 0
-		c.MaxValue, c.LaneBytes, c.LargeBytes, c.TxnBytes = 1<<20, 16<<20, size, 128<<20
+		configureForJobs(c)
+		c.HotBytes, c.LargeBytes = 0, size
 	})
 	value := strings.Repeat("v", size)
 	s.want("OK", "mset a "+value+" b "+value)

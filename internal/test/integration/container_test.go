@@ -40,7 +40,7 @@ func startContainer(t *testing.T, b testbed.Binaries, dir string) *container {
 	}}
 	require.NoError(t, c.Start())
 	t.Cleanup(func() {
-		c.Kill()
+		c.Close()
 		if t.Failed() {
 			t.Logf("%s:\n%s", b.Dsctl, c.Tail(15))
 		}

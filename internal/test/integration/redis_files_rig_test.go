@@ -35,7 +35,7 @@ func (v *sharedVolume) start(binary string, args ...string) bool {
 	place := []string{"--dir", v.dir, "--bind", "127.0.0.1", "--port", strconv.Itoa(int(address.Port()))}
 	v.process = &testbed.Program{Name: binary, Binary: binary, Args: slices.Concat(place, v.directives, args)}
 	require.NoError(v.t, v.process.Start())
-	v.t.Cleanup(v.process.Kill)
+	v.t.Cleanup(v.process.Close)
 	db := redis.NewClient(&redis.Options{Addr: address.String(), MaxRetries: -1, ReadTimeout: waitTimeout})
 	v.t.Cleanup(func() { _ = db.Close() })
 	v.db = db

@@ -61,7 +61,7 @@ func (s *jobStore) startContainer(t *testing.T, flags []string) {
 		Args: append([]string{"--clients", at.String(), "--ops", testbed.FreePort().String()}, flags...)}
 	require.NoError(t, os.Symlink(buildBinaries(t).Dsctl, p.Binary))
 	require.NoError(t, p.Start())
-	t.Cleanup(p.Kill)
+	t.Cleanup(p.Close)
 	s.routers, s.db, s.env = []*testbed.Program{p}, load.Client(at.String(), 0), fmt.Sprint("PORT=", at.Port())
 }
 

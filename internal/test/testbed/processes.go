@@ -177,7 +177,7 @@ func (s *Processes) Stop() (err error) {
 // Close kills all processes and closes the proxies.
 func (s *Processes) Close() {
 	for _, p := range s.Programs() {
-		p.Kill()
+		p.Close()
 	}
 	for _, p := range s.Proxies {
 		p.Close()

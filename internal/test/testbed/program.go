@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -30,6 +31,8 @@ type Program struct {
 	out      *os.File      // read end of the stdout and stderr pipe
 	exited   chan struct{} // closed when this incarnation has exited and err is set
 	err      error
+	// descendants counts the incarnations of which a process still runs: see trackDescendants.
+	descendants sync.WaitGroup
 }
 
 // Start starts a new incarnation of the process.
@@ -46,6 +49,12 @@ func (p *Program) Start() error {
 	if p.Dir != "" {
 		p.cmd.Args = append(p.cmd.Args, "--data", p.Dir)
 	}
+	inherited, err := p.trackDescendants()
+	if err != nil {
+		return err
+	}
+	defer inherited.Close()
+	p.cmd.ExtraFiles = []*os.File{inherited}
 	r, w, err := os.Pipe()
 	if err != nil {
 		return err

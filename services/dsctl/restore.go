@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/datatools/archive"
+	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/ops/health"
 )
@@ -53,7 +54,7 @@ func (r *restoreCmd) Run(s *session) error {
 			return fmt.Errorf("--deleted-by: %w. Nothing was restored", err)
 		}
 		defer after.Close()
-		policy.Survived = func(db int, key string) (bool, error) { return hasIntactKey(after, db, key) }
+		policy.FindSurvivor = func(db int, key string) (*dump.Record, error) { return findIntactKey(after, db, key) }
 	}
 	o := r.options(bar)
 	o.DryRun = r.DryRun
@@ -120,12 +121,12 @@ func (r *restoreCmd) findLaterPoint(s *session, at pointTime) (archive.Mark, err
 	return r.archive.FindCovering(s.ctx, at.time)
 }
 
-func hasIntactKey(p *archive.Point, db int, key string) (bool, error) {
+func findIntactKey(p *archive.Point, db int, key string) (*dump.Record, error) {
 	record, err := p.Get(db, key)
 	if errors.As(err, new(archive.DamagedKey)) {
-		return false, nil
+		return nil, nil
 	}
-	return record != nil, err
+	return record, err
 }
 
 func describeUnmerged(res transfer.Restored) string {

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -40,6 +41,28 @@ func TestUndoKeepsLaterDeletions(t *testing.T) {
 	s.expect(exitOK, "1 keys would be", "restore", s.dir, "--missing", "--at", before, "--deleted-by", betweenPoints, "--dry-run")
 	s.expect(exitOK, `the list "queue" in database 0`, "restore", s.dir, "--missing", "--at", before, "--deleted-by", after)
 	require.Equal(t, fmt.Sprint(s.db.MGet(t.Context(), "lost", "finished").Val(), s.db.LLen(t.Context(), "queue").Val()), "[1 <nil>] 3")
+}
+
+//test:large
+func TestUndoNamesOnlyCollectionsThatLostMembers(t *testing.T) {
+	t.Parallel()
+	s := startArchivedStore(t)
+	for _, list := range []string{"idle", "appended", "prepended", "consumed", "finished", "recreated", "drained"} {
+		difftest.Transcript(t, s.addr, "RPUSH "+list+" a b")
+	}
+	difftest.Transcript(t, s.addr, "ZADD scores 1 a 2 b", "XADD events 1-0 f v", "XADD restarted 1-0 f v", "SADD set a b",
+		"RPUSH long"+strings.Repeat(" member", 2000), "SET began 1")
+	before := s.awaitPointWith("began")
+	difftest.Transcript(t, s.addr, "RPUSH appended c", "LPUSH prepended c", "LPUSH long c", "ZADD scores 3 a", "XADD events 2-0 f v",
+		"DEL recreated drained restarted", "RPUSH recreated a c d", "RPUSH drained c", "XADD restarted 2-0 f v", "SET ended 1")
+	after := s.awaitPointWith("ended")
+	difftest.Transcript(t, s.addr, "LPOP consumed", "LPOP finished 2", "LPOP drained", "SREM set a")
+
+	_, notes, status := dsctl(s.addr, "--timeout", "1m", "restore", s.dir, "--missing", "--at", before, "--deleted-by", after)
+	require.Equal(t, status, exitOK)
+	named := regexp.MustCompile(`"\w+"`).FindAllString(notes, -1)
+	slices.Sort(named)
+	require.Equal(t, strings.Join(named, " "), `"drained" "recreated" "restarted"`)
 }
 
 //test:large

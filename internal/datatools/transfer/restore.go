@@ -19,7 +19,7 @@ type Restored struct {
 	dump.Skipped
 
 	Kept         int64      `json:"kept,omitempty"`          // not written, because the store has them
-	DeletedLater int64      `json:"deleted-later,omitempty"` // not written, because of Policy.Survived
+	DeletedLater int64      `json:"deleted-later,omitempty"` // not written, because of Policy.FindSurvivor
 	Unmerged     int64      `json:"unmerged,omitempty"`      // kept collections that may lack members
 	UnmergedKeys []Unmerged `json:"unmerged-keys,omitempty"` // those with the largest shortfall
 

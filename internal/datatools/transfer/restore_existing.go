@@ -90,7 +90,7 @@ func (r *restoration) settleExisting(ctx context.Context, c *respclient.Conn) er
 				next++
 			}
 			if exists {
-				r.ledger.skip(k.entry, outcomeKept, shortfall)
+				r.skipKey(k, outcomeKept, shortfall)
 			} else if err := r.planAbsent(k); err != nil {
 				return err
 			}
@@ -101,22 +101,74 @@ func (r *restoration) settleExisting(ctx context.Context, c *respclient.Conn) er
 
 // planAbsent decides whether a key that the store lacks is restored.
 func (r *restoration) planAbsent(k sourceKey) error {
-	if r.Survived != nil {
-		sourceDB := k.db
-		if r.ToDB != nil {
-			sourceDB = r.content.lastDB
-		}
-		survived, err := r.Survived(sourceDB, k.key)
-		if err != nil {
-			return err
-		}
-		if survived {
-			r.ledger.skip(k.entry, outcomeDeletedLater, k.members)
+	survivor, err := r.findSurvivor(k)
+	if err != nil {
+		return err
+	}
+	if survivor != nil {
+		r.skipKey(k, outcomeDeletedLater, k.members)
+	} else {
+		r.content.addSize(k.recordSize)
+	}
+	return nil
+}
+
+// findSurvivor returns a key as it was at the end of the accident, or nil if it was gone or that is unknown.
+func (r *restoration) findSurvivor(k sourceKey) (*dump.Record, error) {
+	switch {
+	case r.FindSurvivor == nil:
+		return nil, nil
+	case r.ToDB != nil:
+		return r.FindSurvivor(r.content.lastDB, k.key)
+	}
+	return r.FindSurvivor(k.db, k.key)
+}
+
+// skipKey takes a key out of the restore. The length of a queue does not show whether it has lost jobs, and
+// neither does its absence: workers may have emptied one that was deleted and created again.
+func (r *restoration) skipKey(k sourceKey, o outcome, shortfall int64) {
+	isQueue := chooseStage(k.kind) == stageQueues
+	hasShrunk := o == outcomeKept && shortfall > 0
+	isOtherKey := o == outcomeKept && r.ToDB != nil // than the one that may have survived
+	isUnmerged := (isQueue || hasShrunk) && (isOtherKey || !r.survivedWhole(k))
+	r.ledger.skip(k.entry, o, isUnmerged, shortfall)
+}
+
+// survivedWhole reports whether a collection is known to have had all members of the source at the end of the
+// accident. It allows for new members at one end.
+func (r *restoration) survivedWhole(k sourceKey) bool {
+	head, count := r.digestSurvivor(k, 0)
+	if count < k.members {
+		return false
+	}
+	if head == k.digest {
+		return true
+	}
+	tail, _ := r.digestSurvivor(k, count-k.members)
+	return tail == k.digest
+}
+
+// digestSurvivor returns the digest of k.members members of a survivor from an index on, and the number of
+// all its members. That is -1 if there is no readable survivor, which only causes a warning.
+func (r *restoration) digestSurvivor(k sourceKey, from int64) (digest uint64, count int64) {
+	survivor, err := r.findSurvivor(k)
+	if err != nil || survivor == nil || survivor.Type != k.kind {
+		return 0, -1
+	}
+	err = survivor.Members(func(m *dump.Member) error {
+		if !countsAsMember(k.kind, m) {
 			return nil
 		}
+		if from <= count && count < from+k.members {
+			digest += hashMember(m)
+		}
+		count++
+		return nil
+	})
+	if err != nil {
+		return 0, -1
 	}
-	r.content.addSize(k.recordSize)
-	return nil
+	return digest, count
 }
 
 // sourceKey is a record without its value.

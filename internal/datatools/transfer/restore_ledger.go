@@ -94,14 +94,13 @@ func (l *ledger) settle(e entry, o outcome) {
 	l.counts[o]++
 }
 
-// skip settles a record that the restore will not write. The length of a queue does not show whether it
-// has lost jobs, so every queue counts as unmerged.
-func (l *ledger) skip(e entry, o outcome, shortfall int64) {
+// skip settles a record that the restore will not write.
+func (l *ledger) skip(e entry, o outcome, isUnmerged bool, shortfall int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.settled.add(e.number)
 	l.counts[o]++
-	if o == outcomeKept && shortfall > 0 || chooseStage(e.kind) == stageQueues {
+	if isUnmerged {
 		l.addUnmergedLocked(e, shortfall)
 	}
 }

@@ -1,6 +1,9 @@
 package transfer
 
-import "github.com/distributedstorage/ds/internal/kv"
+import (
+	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/kv"
+)
 
 // Mode says what a restore does about the keys that the store already has.
 type Mode int
@@ -24,9 +27,9 @@ type Policy struct {
 	FromArchive bool
 	// KeepLibraries spares the store's function libraries in every mode. SkipLibraries adds none either.
 	KeepLibraries, SkipLibraries bool
-	// Survived, unless nil, reports whether a key of the source outlived the accident. If it is absent, a
-	// client has deleted it on purpose, and KeepExisting leaves it so.
-	Survived func(db int, key string) (bool, error)
+	// FindSurvivor, unless nil, returns a key of the source as it was at the end of the accident, or nil. If the
+	// store lacks a survivor, a client has deleted it on purpose, and KeepExisting leaves it so.
+	FindSurvivor func(db int, key string) (*dump.Record, error)
 }
 
 // stage is a pass over the source. All writes of one stage are acknowledged before the next begins, because a

@@ -70,7 +70,22 @@ type recordSize struct {
 	live          bool  // it has not expired, and is no empty collection
 	bytes         int64 // with the key, as maxmemory counts them
 	members       int64
-	largestMember int64 // bytes
+	digest        uint64 // the sum of hashMember over them
+	largestMember int64  // bytes
+}
+
+// countsAsMember is false for the rows of a stream that are not entries.
+func countsAsMember(t kv.Type, m *dump.Member) bool {
+	return t != kv.TypeStream || m.Row.Kind() == rdb.RowEntry
+}
+
+// hashMember identifies a member, whatever its score or its value in a hash.
+func hashMember(m *dump.Member) uint64 {
+	hash := xxh3.Hash(m.Name)
+	for _, word := range m.Row {
+		hash = xxh3.HashSeed(word, hash)
+	}
+	return hash
 }
 
 // measureRecord consumes the members of a collection.
@@ -84,8 +99,9 @@ func (r *restoration) measureRecord(record *dump.Record) (recordSize, error) {
 	err := record.Members(func(m *dump.Member) error {
 		size.live = !expired
 		size.bytes += staging.StoredBytes(record.Type, m)
-		if record.Type != kv.TypeStream || m.Row.Kind() == rdb.RowEntry {
+		if countsAsMember(record.Type, m) {
 			size.members++
+			size.digest += hashMember(m)
 		}
 		size.largestMember = max(size.largestMember, int64(len(m.Name)), int64(len(m.Value)))
 		for _, word := range m.Row {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -74,6 +75,10 @@ func printTop(out io.Writer, r *top.Report) {
 	if r.Advice != nil {
 		printAdvice(out, r.Advice)
 	}
+	if mayUseLMove(r) {
+		fmt.Fprintln(out, "\nSince RQ 1.15, a worker with one queue uses LMOVE, which redelivery does not cover.")
+		fmt.Fprintln(out, "Give each worker two queues: rq worker default spare")
+	}
 }
 
 func printAdvice(out io.Writer, a *top.Advice) {
@@ -88,18 +93,20 @@ func printAdvice(out io.Writer, a *top.Advice) {
 	printSetting("DS_REDELIVER_ON_CLOSE", a.OnClose)
 }
 
-func describeProtection(q *top.Queue) string {
-	switch {
-	case q.Type == "stream":
+// mayUseLMove reports whether the report has queues of RQ that --redeliver names, or is advised to name.
+func mayUseLMove(r *top.Report) bool {
+	isAdvised := r.Advice != nil && slices.Contains(r.Advice.Libraries, "RQ")
+	return isAdvised || slices.ContainsFunc(r.Queues, func(q top.Queue) bool { return q.Protected == top.PopsOnly })
+}
+
+func describeProtection(p top.Protection) string {
+	switch p {
+	case top.NotApplicable:
 		return "-"
-	case q.Protected == nil:
+	case top.ProtectionUnknown:
 		return unknown
-	case !*q.Protected:
-		return "no"
-	case q.Type == "zset":
-		return "scheduler only" // ZPOPMIN is not covered
 	}
-	return "yes"
+	return string(p)
 }
 
 func printRanking[T any](out io.Writer, title, header string, rows []T, printRow func(io.Writer, T)) {
@@ -139,7 +146,7 @@ func printSlowCommand(w io.Writer, c top.SlowCommand) {
 func printQueue(w io.Writer, q top.Queue) {
 	queue := fmt.Sprintf("%d\t%s\t%s\t%s\t%s", q.DB, formatWord(q.Key), q.Type, health.Grouped(q.Depth), formatOptional(q.Blocked, ""))
 	if len(q.Groups) == 0 {
-		fmt.Fprintln(w, queue+"\t-\t-\t-\t-\t"+describeProtection(&q))
+		fmt.Fprintln(w, queue+"\t-\t-\t-\t-\t"+describeProtection(q.Protected))
 	}
 	for _, g := range q.Groups {
 		lag := unknown

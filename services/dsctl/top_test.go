@@ -36,7 +36,7 @@ func TestTop(t *testing.T) {
 			}
 		}
 	}
-	expect("", exitOK, "all keys (5)", `SIZE 3 "big\x1b\xff" string 5.0 KB`, "jobs list 3 0 -", "events stream 1 1 mail 0 0 1", "idle none 0 3")
+	expect("", exitOK, "all keys (5)", `SIZE 3 "big\x1b\xff" string 5.0 KB`, "jobs list 3 0 -", "events stream 1 1 mail 0 0 1", "idle none 0 3 - - - - no")
 	expect("--scan 1 --rows 2", exitOK, "among a sample of", "The store has 5 keys", "idle none 0 3")
 	expect("--json", exitOK, `"key": { "base64": "YmlnG/8=" }`, `"complete": true`)
 	expect("--user limited --password pw", exitNo, "hottest keys: NOPERM", "jobs list 3")
@@ -71,15 +71,23 @@ func TestTopAdvisesRedelivery(t *testing.T) {
 		want    string
 		advises bool
 	}{
-		{[]any{"RPUSH", "queue:low", 1}, "queue:low list 1 0 - - - - no", false},
+		{[]any{"RPUSH", "queue:low", 1}, "queue:low list 1 0 - - - - -", false},
 		{[]any{"SADD", "queues", "low"}, "DS_REDELIVER='queue:*,schedule,retry'", true},
+		{[]any{"RPUSH", "queue:low", 2}, "queue:low list 2 0 - - - - no", true},
+		{[]any{"RPUSH", "recent", 1}, "recent list 1 0 - - - - -", true},
+		{[]any{"ZADD", "scores", 1, "a"}, "scores zset 1 0 - - - - -", true},
+		{[]any{"ZADD", "retry", 1, "a"}, "retry zset 1 0 - - - - no", true},
 		{[]any{"SADD", "rq:queues", "rq:queue:empty"}, "DS_REDELIVER_ON_CLOSE='rq:queue:*'", true},
+		{[]any{"RPUSH", "rq:queue:mail", 1}, "rq worker default spare", true},
 		{[]any{"SADD", "resque:queues", "empty"}, "Sidekiq, Resque, RQ", true},
 		{[]any{"SADD", "_kombu.binding.e'mail", "x"}, "", true},
 		{[]any{"RPUSH", "e'mail\x06\x163", 1}, "DS_REDELIVER='" + patterns + "'", true},
 		{[]any{"CONFIG", "SET", "redeliver", "own"}, "DS_REDELIVER='own," + patterns + "'", true},
-		{[]any{"CONFIG", "SET", "redeliver", patterns}, "queue:low list 1 0 - - - - yes", false},
-		{[]any{"ACL", "SETUSER", "default", "-config"}, "queue:low list 1 0 - - - - ?", false},
+		{[]any{"CONFIG", "SET", "redeliver", patterns}, "queue:low list 2 0 - - - - yes", false},
+		{[]any{"RPUSH", "rq:queue:mail", 2}, "rq:queue:mail list 2 0 - - - - pops only", false},
+		{[]any{"RPUSH", "rq:queue:mail", 3}, "rq worker default spare", false},
+		{[]any{"ZADD", "retry", 2, "b"}, "retry zset 2 0 - - - - scheduler only", false},
+		{[]any{"ACL", "SETUSER", "default", "-config"}, "queue:low list 2 0 - - - - ?", false},
 	} {
 		require.NoError(t, db.Do(t.Context(), step.command...).Err())
 		out, notes, status := dsctl(c.Addr(), strings.Fields("--timeout 1m top --sample 0")...)

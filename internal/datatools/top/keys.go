@@ -164,9 +164,6 @@ func (c *collector) addQueue(found *queues.Queue) {
 	if c.blocked != nil {
 		q.Blocked = new(c.blocked[found.Key])
 	}
-	if c.redelivery != nil && q.Type != "stream" {
-		q.Protected = new(matchesAny(c.redelivery.patterns, found.Name))
-	}
 	if mayBeList := q.Type == "list" || q.Type == queues.Absent; mayBeList && len(c.candidates) < maxCandidates {
 		c.addCandidate(q.DB, found.Name)
 	}

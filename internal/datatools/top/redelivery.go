@@ -18,6 +18,22 @@ type Advice struct {
 	OnClose   []string `json:"redeliver_on_close,omitempty"`
 }
 
+// Protection says how far --redeliver covers a queue.
+type Protection string
+
+// The degrees of protection.
+const (
+	NotApplicable     Protection = "" // a stream, or a key that nothing shows to be a job queue
+	ProtectionUnknown Protection = "unknown"
+	Unprotected       Protection = "no"
+	Protected         Protection = "yes"
+	SchedulerOnly     Protection = "scheduler only" // a sorted set: ZPOPMIN is not covered
+	PopsOnly          Protection = "pops only"      // a queue of RQ: a worker with one queue uses LMOVE
+)
+
+// rqPattern matches the queues of RQ.
+const rqPattern = "rq:queue:*"
+
 // redelivery is the store's configuration of job queues.
 type redelivery struct{ patterns, onClose []string }
 
@@ -52,7 +68,7 @@ func guessLibrary(list string) (_ library, registry string) {
 		queue, _, _ := strings.Cut(list, celeryPriority)
 		return library{"Celery", []string{quotePattern(queue) + "*"}, true}, "_kombu.binding." + queue
 	case namespace == "rq:":
-		return library{"RQ", []string{"rq:queue:*"}, true}, "rq:queues"
+		return library{"RQ", []string{rqPattern}, true}, "rq:queues"
 	case strings.Contains(namespace, "resque:"):
 		return library{"Resque", []string{prefix + "queue:*"}, false}, namespace + "queues"
 	}
@@ -132,4 +148,29 @@ func (c *collector) adviseRedelivery() error {
 		c.report.Advice = &a
 	}
 	return nil
+}
+
+// assessProtection must follow adviseRedelivery, which recognizes the libraries' queues.
+func (c *collector) assessProtection(q *Queue) Protection {
+	if q.Type == "stream" {
+		return NotApplicable
+	}
+	if c.redelivery == nil {
+		return ProtectionUnknown
+	}
+	key := string(q.Key)
+	isNamed := matchesAny(c.redelivery.patterns, key)
+	isAdvised := c.report.Advice != nil && matchesAny(c.report.Advice.Redeliver, key)
+	hasWorkers := q.Blocked != nil && *q.Blocked > 0
+	switch {
+	case isNamed && q.Type == "zset":
+		return SchedulerOnly
+	case isNamed && matchesAny([]string{rqPattern}, key):
+		return PopsOnly
+	case isNamed:
+		return Protected
+	case isAdvised || hasWorkers:
+		return Unprotected
+	}
+	return NotApplicable
 }

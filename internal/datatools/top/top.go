@@ -82,15 +82,14 @@ type SlowCommand struct {
 
 // Queue is a list, sorted set or stream, or an absent key for which clients wait.
 type Queue struct {
-	DB         int     `json:"db"`
-	Key        Text    `json:"key"`
-	Type       string  `json:"type"`
-	Depth      int64   `json:"depth"`
-	Blocked    *int64  `json:"blocked"` // nil if unknown
-	Groups     []Group `json:"groups,omitempty"`
-	MoreGroups int     `json:"more_groups,omitempty"` // those beyond Options.Rows
-	// Protected says whether --redeliver names the key. It is nil if that is unknown, and for a stream.
-	Protected *bool `json:"protected"`
+	DB         int        `json:"db"`
+	Key        Text       `json:"key"`
+	Type       string     `json:"type"`
+	Depth      int64      `json:"depth"`
+	Blocked    *int64     `json:"blocked"` // nil if unknown
+	Groups     []Group    `json:"groups,omitempty"`
+	MoreGroups int        `json:"more_groups,omitempty"` // those beyond Options.Rows
+	Protected  Protection `json:"protected,omitempty"`
 }
 
 // Group is a queues.Group in the report.
@@ -151,6 +150,10 @@ func Collect(ctx context.Context, e respclient.Endpoint, o Options) (*Report, er
 	}
 	for _, q := range c.consumed {
 		c.report.Queues = insertRanked(c.report.Queues, q, len(c.report.Queues)+1, compareQueues)
+	}
+	for i := range c.report.Queues {
+		q := &c.report.Queues[i]
+		q.Protected = c.assessProtection(q)
 	}
 	return &c.report, nil
 }

@@ -101,6 +101,25 @@ func TestFailedArchiverNeedsAttentionAtOnce(t *testing.T) {
 	require.Equal(t, countProblems(), 0)
 }
 
+// A volume from a copy has the status of the old archive, and its router is given a new location.
+func TestExpectReplacesOnlyAnotherLocation(t *testing.T) {
+	for location, want := range map[string]Archive{
+		"s3://b":     {Location: "s3://b", Newest: archiveEpoch + 1000, Error: "access denied"},
+		"s3://b/":    {Location: "s3://b", Newest: archiveEpoch + 1000, Error: "access denied"},
+		"s3://b/.":   {Location: "s3://b", Newest: archiveEpoch + 1000, Error: "access denied"},
+		"s3://b/new": {Location: "s3://b/new", Error: "access denied"},
+	} {
+		r := archiveRun{now: archiveEpoch}
+		r.pass(1, currentPoint)
+		r.restart(100)
+		r.Expect(location, "", r.now)
+		require.Equal(t, r.Status(r.now).Location, want.Location)
+		r.Expect(location, "access denied", r.now)
+		require.Equal(t, r.Status(r.now).Encode(), want.Encode())
+		require.Equal(t, r.pass(20, nil), 1)
+	}
+}
+
 func TestFirstBasePostponesTheAlarm(t *testing.T) {
 	for name, c := range map[string]struct {
 		reports  int // seconds

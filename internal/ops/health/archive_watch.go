@@ -2,6 +2,7 @@ package health
 
 import (
 	"encoding/json"
+	"path"
 	"strings"
 )
 
@@ -71,10 +72,13 @@ func (w *ArchiveWatch) Report(a Archive, now int64) {
 	s.Failed = s.Failed && a.Error != ""
 }
 
-// Expect starts the watch for an archiver that may never report. failure is why it has exited, or empty.
+// Expect starts the watch for an archiver that may never report, and replaces the status of another location.
+// failure is why the archiver has exited, or empty.
 func (w *ArchiveWatch) Expect(location, failure string, now int64) {
-	if w.status.Location == "" {
-		w.Report(Archive{Location: printable(location)}, now)
+	location = printable(location)
+	hasMoved := path.Clean(location) != path.Clean(w.status.Location) // an archiver reports a cleaned path
+	if w.status.Location == "" || hasMoved {
+		w.Report(Archive{Location: location}, now)
 	}
 	if failure != "" {
 		w.status.Error, w.status.Base, w.status.Reported = printable(failure), false, now

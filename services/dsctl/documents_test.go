@@ -172,6 +172,15 @@ func TestRedisLoadsPagedStrings(t *testing.T) {
 	values.check(t, theirs)
 }
 
+//test:large
+func TestRestoreOfDocumentsToRedisWithoutJSON(t *testing.T) {
+	t.Parallel()
+	socket := difftest.StartRedis(t)
+	file := require.WriteTempFile(t, `{"key":"cart","type":"ReJSON-RL","value":"{}"} {"key":"k","value":"v"}`)
+	expectDsctl(t, socket, exitFailed, "needs Redis 8 or a JSON module", "restore", file)
+	expectDsctl(t, socket, exitOK, "1 keys restored", "restore", file, "--skip-unsupported")
+}
+
 func TestStoreThatHidesJSON(t *testing.T) {
 	t.Parallel()
 	const remedy = "--json-commands=false"

@@ -167,13 +167,21 @@ func (r *restoration) checkDocuments(c *respclient.Conn, key []byte) error {
 		return err
 	}
 	if !offered {
-		return fmt.Errorf("the file has JSON documents, such as %.60q, and %s", key, dump.DocumentAdvice)
+		return fmt.Errorf("the file has JSON documents, such as %.60q, and %s", key, adviseOnDocuments(c))
 	}
 	reply, err := c.Ask("JSON.SET", string(key), "$", "")
 	if reply.HasCode("NOPERM") {
 		return fmt.Errorf("the file has JSON documents, for which the user needs +json.set: %w", reply.Err())
 	}
 	return err
+}
+
+// adviseOnDocuments names the remedies for a server without JSON. Only a store has the command DS.
+func adviseOnDocuments(c *respclient.Conn) string {
+	if _, err := c.Call("DS"); hasErrorPrefix(err, "ERR unknown command") {
+		return "the server does not offer JSON: that needs Redis 8 or a JSON module. --skip-unsupported leaves them out"
+	}
+	return dump.DocumentAdvice
 }
 
 // checkCreation fails if --missing can't create collections. Any other restore then relies on checkExisting

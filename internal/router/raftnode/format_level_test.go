@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"io"
 	"testing"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -8,6 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/test/require"
+	"github.com/distributedstorage/ds/internal/transport/link"
 )
 
 // A member recognizes another's release by its first frame, and refuses one that lacks the store's level.
@@ -32,4 +34,28 @@ func TestEarlierReleasesAreRefusedByLevel(t *testing.T) {
 			require.Equal(t, s.checkRelease() != nil, level < stored)
 		}
 	}
+}
+
+// Releases up to 0.4.0 send no offer when they fence a router after --alone.
+func TestRefusalWithoutOfferFences(t *testing.T) {
+	x := newTestGroup(t)
+	for n := range x.hosts {
+		x.start(n)
+	}
+	x.write(string(rows.LevelKey(kv.LevelCollections)))
+	stale := x.hosts[0]
+	require.Eventually(t, "the level", func() bool { return stale.journal.Level() == kv.LevelCollections })
+	left := *x.hosts[2].hello.Load()
+	x.stop(2)
+
+	fencing := frame{kindRefusal, []byte("stale")}.append(helloFrame(left).append(nil))
+	require.Eventually(t, "the fence", func() bool {
+		conn := require.Dial(t, x.addresses[0])
+		defer conn.Close()
+		if open, err := link.Open(conn, link.Caller, stale.cfg.Secret, false, handshakeTimeout); err == nil {
+			_, _ = open.Write(fencing) // a failed attempt is repeated
+			_, _ = io.Copy(io.Discard, open)
+		}
+		return stale.refused.Load()
+	})
 }

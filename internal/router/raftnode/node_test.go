@@ -31,6 +31,7 @@ type stubRouter struct {
 	*Member // nil while stopped
 	fs      vfs.FS
 	journal *journal.Journal
+	refused atomic.Bool
 
 	mu struct {
 		sync.Mutex
@@ -51,7 +52,7 @@ func (h *stubRouter) Synced(step uint64)              { h.set(func() { h.mu.sync
 func (h *stubRouter) ReadIndexConfirmed(round uint64) { h.set(func() { h.mu.round = round }) }
 func (h *stubRouter) HandOver(int)                    {}
 func (h *stubRouter) LeaderChanged(int)               {}
-func (h *stubRouter) Refused(string)                  {}
+func (h *stubRouter) Refused(string)                  { h.refused.Store(true) }
 func (h *stubRouter) AcceptsProxied(Port) bool        { return false }
 func (h *stubRouter) ServeProxied(net.Conn, Port)     {}
 func (h *stubRouter) State() (s State)                { return s }

@@ -116,6 +116,9 @@ func (s *session) serveControl(dialed bool) error {
 	if err != nil {
 		return err
 	}
+	if f.kind == kindRefusal { // releases up to 0.4.0 fence without an offer, whatever the format level
+		return s.handleFrame(s.stream, f)
+	}
 	token, level, offered := decodeOffer(f)
 	s.level = level
 	s.legacy.Store(!offered)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/router"
 	"github.com/distributedstorage/ds/internal/router/raftcore"
 	"github.com/distributedstorage/ds/internal/test/require"
@@ -34,16 +33,12 @@ func (s *store) awaitWrite(n int) {
 	s.await("a write succeeds", func(ctx context.Context) error { return c.Set(ctx, "k", "v", 0).Err() })
 }
 
-// Two routers come back with their volumes after the third one has continued alone. At their format level
-// they drop the frames of a router that does not name its release.
+// Two routers come back with their volumes after the third one has continued alone.
 func TestStalePairIsFenced(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	last := s.leader()
 	s.awaitWrite(last)
-	for _, r := range s.routers {
-		require.Eventually(t, "the newest level", func() bool { return r.journal.Level() == kv.NewestLevel })
-	}
 	a, b := (last+1)%raftcore.Members, (last+2)%raftcore.Members
 	for _, n := range []int{a, b, last} {
 		s.stop(n)

@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"go.uber.org/goleak"
 
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/router"
@@ -44,6 +45,8 @@ func start(t *testing.T) *store {
 	return s
 }
 
+// run starts all routers and servers. It waits until a new store has risen to the newest format level, so that
+// no test races with the rise.
 func (s *store) run() {
 	var dial []string
 	for n := range s.cfg {
@@ -54,6 +57,15 @@ func (s *store) run() {
 		r := server.New(server.Config{Server: config.Server{Router: strings.Join(dial, ","), SecretFile: s.cfg[0].Router.SecretFile, Number: placement.Server(n), Data: filepath.Join(s.dir, fmt.Sprint("server", n))}})
 		require.NoError(s.t, r.Start(s.t.Context()))
 		s.t.Cleanup(r.TurnOff)
+	}
+	if s.cfg[0].Router.Core.Recreated {
+		return
+	}
+	for _, r := range s.routers {
+		require.NoError(s.t, testbed.Until(s.t.Context(), waitTimeout, "the newest level", func(context.Context) (bool, string) {
+			level := r.journal.Level()
+			return level == kv.NewestLevel, fmt.Sprint("level ", level)
+		}))
 	}
 }
 

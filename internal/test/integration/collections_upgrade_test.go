@@ -18,6 +18,7 @@ import (
 func (s *scenario) awaitRefusedCollection(process string) {
 	s.Helper()
 	s.until("a hash is refused because of "+process, func(ctx context.Context) (bool, string) {
+		s.replaceOutdatedLeader()
 		err := s.client.HSet(ctx, "first", "field", 1).Err()
 		if err == nil {
 			s.Fatalf("a collection was written although %s is outdated", process)
@@ -78,6 +79,15 @@ func (s *scenario) upgradeAllButRouter2() {
 	s.restartRouter(0, binaries.Router, false)
 	s.restartRouter(1, binaries.Router, false)
 	s.moveLead(0)
+}
+
+// replaceOutdatedLeader lets router 0 lead if an earlier release does. On a busy machine that one may win an
+// election at any time.
+func (s *scenario) replaceOutdatedLeader() {
+	s.Helper()
+	if len(s.Routers) > 1 && s.leader().Binary != binaries.Router {
+		require.NoError(s.T, s.MoveLead(s.ctx, 0))
+	}
 }
 
 // wantRefusedRouters expects router 0, which leads, to refuse an earlier release, and that release to refuse the

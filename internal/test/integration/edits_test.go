@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -78,7 +79,12 @@ func (s *scenario) copyFrom(address string) {
 
 // awaitRefill waits until a server that has started on an empty volume has all its replicas again.
 func (s *scenario) awaitRefill() {
-	s.awaitLog(s.leader(), "server was wiped")
+	hasNoticed := func(p *testbed.Program) bool {
+		return strings.Contains(strings.Join(p.Log(), "\n"), "server was wiped")
+	}
+	s.until("a leader has noticed the wipe", func(context.Context) (bool, string) {
+		return slices.ContainsFunc(s.Routers, hasNoticed), "no router has logged it"
+	})
 	s.awaitInSync()
 }
 

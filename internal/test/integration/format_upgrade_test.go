@@ -27,25 +27,41 @@ func releaseWithoutDocuments(t *testing.T) testbed.Binaries {
 	return binariesOf(lastRelease(t))
 }
 
+// tryDsctl returns the output of a command of today's dsctl, also if it fails.
+func tryDsctl(ctx context.Context, address string, args ...string) string {
+	out, _ := exec.CommandContext(ctx, binaries.Dsctl, append(args, "--addr", address)...).CombinedOutput()
+	return string(out)
+}
+
 // awaitDsctl repeats a command of today's dsctl until its output contains the text.
-func awaitDsctl(t *testing.T, address, command, text string) {
-	t.Helper()
-	printsText := func(ctx context.Context) (bool, string) {
-		out, _ := exec.CommandContext(ctx, binaries.Dsctl, "--addr", address, command).CombinedOutput()
-		return strings.Contains(string(out), text), string(out)
-	}
-	require.NoError(t, testbed.Until(t.Context(), waitTimeout, fmt.Sprintf("dsctl %s says %q", command, text), printsText))
+func (s *scenario) awaitDsctl(command, text string) {
+	s.Helper()
+	s.until(fmt.Sprintf("dsctl %s says %q", command, text), func(ctx context.Context) (bool, string) {
+		s.replaceOutdatedLeader()
+		out := tryDsctl(ctx, s.Clients(), command)
+		return strings.Contains(out, text), out
+	})
 }
 
 func (s *scenario) awaitRefusedUpgrade(processes string) {
 	s.Helper()
-	awaitDsctl(s.T, s.Clients(), "upgrade-format", "UPGRADE JSON documents and paged strings need release 0.5.0 or later on "+processes+";")
+	s.awaitDsctl("upgrade-format", "UPGRADE JSON documents and paged strings need release 0.5.0 or later on "+processes+";")
 }
 
-// upgradeFormat raises the level of a store whose processes are all upgraded and connected.
+// upgradeFormat raises the level of a store whose processes are all upgraded and connected. Only one
+// attempt can report the rise, so each has time to finish, unlike those of awaitDsctl.
 func (s *scenario) upgradeFormat() {
 	s.Helper()
-	awaitDsctl(s.T, s.Clients(), "upgrade-format", "The format level is now 2")
+	s.until("the level has not risen by itself", func(ctx context.Context) (bool, string) {
+		out := tryDsctl(ctx, s.Clients(), "status")
+		return strings.Contains(out, "format: level 0") || strings.Contains(out, "format: level 1"), out
+	})
+	mayLoseReply := len(s.Routers) > 1 // to an election, after which the request is repeated
+	s.until("dsctl raises the format level", func(context.Context) (bool, string) {
+		out := tryDsctl(s.ctx, s.Clients(), "upgrade-format", "--timeout", "1m")
+		isRepeated := mayLoseReply && strings.Contains(out, "The format level is already 2")
+		return isRepeated || strings.Contains(out, "The format level is now 2"), out
+	})
 }
 
 // A store can go back until the operator raises its level, which waits for the last server's upgrade.
@@ -58,7 +74,7 @@ func TestLastReleaseAndUpgradeFormat(t *testing.T) {
 		db := sampleDatabase(t, s.Clients())
 		require.NoError(t, db.SetBit(s.ctx, "bits", 4<<20, 1).Err())
 		require.NoError(t, db.SetBit(s.ctx, "bits", 0, 1).Err())
-		awaitDsctl(t, s.Clients(), "status", "Large strings are rewritten for each edit")
+		s.awaitDsctl("status", "Large strings are rewritten for each edit")
 		if err := db.Do(s.ctx, "JSON.SET", "early", "$", "1").Err(); err == nil || !strings.Contains(err.Error(), "dsctl upgrade-format") {
 			t.Errorf("JSON.SET before the upgrade: %v", err)
 		}
@@ -135,7 +151,11 @@ func TestLastReleaseContainerAndUpgradeFormat(t *testing.T) {
 	oldProgram := c.Program
 
 	c = startContainer(t, binaries, dir)
-	awaitDsctl(t, c.address, "status", "see dsctl upgrade-format")
+	advisesUpgrade := func(ctx context.Context) (bool, string) {
+		out := tryDsctl(ctx, c.address, "status")
+		return strings.Contains(out, "see dsctl upgrade-format"), out
+	}
+	require.NoError(t, testbed.Until(t.Context(), waitTimeout, "the status advises the upgrade", advisesUpgrade))
 	runDsctl(t, binaries, "--addr", c.address, "upgrade-format")
 	sendCommands(t, c.address, "JSON.SET document $ [1]")
 	c.Kill()
@@ -169,7 +189,7 @@ func TestLastReleaseJoinsANewStore(t *testing.T) {
 				require.NoError(t, s.MoveLead(s.ctx, 0))
 			}
 			s.awaitRefusedUpgrade(name + " 2")
-			awaitDsctl(t, s.Clients(), "status", "format: level 0")
+			s.awaitDsctl("status", "format: level 0")
 		})
 	}
 }

@@ -55,9 +55,7 @@ func TestPrometheus(t *testing.T) {
 	dir := t.TempDir()
 	config := filepath.Join(dir, "prometheus.yml")
 	require.NoError(t, os.WriteFile(config, fmt.Appendf(nil, "scrape_configs: [{job_name: ds, scrape_interval: 200ms, scrape_timeout: 200ms, static_configs: [{targets: [%s]}]}]\n", strings.Join(targets, ", ")), 0o600))
-	l := require.Listen(t)
-	address := l.Addr().String()
-	require.NoError(t, l.Close())
+	address := testbed.FreePort().String()
 	cmd := exec.Command(program, "--config.file", config, "--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", address, "--log.level", "error")
 	cmd.Stderr = os.Stderr
 	require.NoError(t, cmd.Start())

@@ -17,6 +17,7 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/build"
 	"github.com/distributedstorage/ds/internal/test/fakerouter"
 	"github.com/distributedstorage/ds/internal/test/require"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write testdata anew")
@@ -222,9 +223,7 @@ func TestKeysWarnsWhenIncomplete(t *testing.T) {
 }
 
 func TestErrorsNameTheRemedy(t *testing.T) {
-	l := require.Listen(t)
-	closedAddr := l.Addr().String()
-	_ = l.Close()
+	closedAddr := testbed.FreePort().String()
 	protected := fakerouter.StartProtected(t, "127.0.0.1:0", "secret")
 	busy := scriptedRouter(t)
 	busy.SetReply("DS SERVERS", fakerouter.Error("BUSY a limit is reached"))

@@ -22,6 +22,7 @@ import (
 	"github.com/distributedstorage/ds/internal/router/journal"
 	"github.com/distributedstorage/ds/internal/router/raftcore"
 	"github.com/distributedstorage/ds/internal/test/require"
+	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -84,9 +85,7 @@ type testGroup struct {
 func newTestGroup(t *testing.T) *testGroup {
 	x := &testGroup{t: t}
 	for n := range x.hosts {
-		l := require.Listen(x.t)
-		x.addresses[n] = l.Addr().String()
-		require.NoError(x.t, l.Close())
+		x.addresses[n] = testbed.FreePort().String()
 		x.hosts[n] = &stubRouter{fs: vfs.NewMem()}
 	}
 	var err error

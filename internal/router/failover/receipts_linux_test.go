@@ -34,7 +34,7 @@ func runWithJobQueues(t *testing.T, s *store) (_ *store, db *redis.Client, lead,
 	s.run()
 	lead, follower, _ = s.awaitServing()
 	s.awaitWrite(lead)
-	db = s.client(lead)
+	db = s.client(lead).WithTimeout(waitTimeout) // after a timeout, go-redis would push a job again
 	set := db.Do(t.Context(), "CONFIG", "SET", "redeliver", "q:*,close:*", "redeliver-on-close", "close:*", "redeliver-window", endlessWindow)
 	require.NoError(t, set.Err())
 	return s, db, lead, follower
@@ -149,6 +149,7 @@ func TestLeaderCrashReturnsOnlyUnconfirmedJobs(t *testing.T) {
 	require.NoError(t, db.ConfigSet(ctx, "redeliver-window", "2000").Err())
 	s.takeJob(db, follower, "q:running")
 	s.awaitInfo(db, "jobs_in_delivery:0")
+	require.Equal(t, db.LLen(ctx, "q:running").Val(), 0)
 	require.NoError(t, db.ConfigSet(ctx, "redeliver-window", fmt.Sprint(endlessWindow)).Err())
 	s.takeJob(db, lead, "q:popped")
 	require.NoError(t, db.Do(ctx, "ZADD", "q:schedule", 2.5, "j").Err())

@@ -22,6 +22,9 @@ const (
 // bucket). The field left_out counts the lines suppressed since the previous one. A cause is the level, the
 // message and the server field. For lines from Printf, the format string replaces the message.
 func Limit(log *zap.Logger) *zap.Logger {
+	if _, isLimited := log.Core().(*core); isLimited {
+		return log
+	}
 	l := &limiter{causes: map[cause]*bucket{}}
 	return log.WithOptions(zap.WrapCore(func(c zapcore.Core) zapcore.Core { return &core{c, l} }))
 }

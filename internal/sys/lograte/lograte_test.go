@@ -2,6 +2,7 @@ package lograte
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -58,5 +59,23 @@ func TestCauses(t *testing.T) {
 	}
 	if n := seen.FilterMessage("file 0 is damaged").Len(); n != 1 {
 		t.Errorf("the first is written %d times", n)
+	}
+}
+
+// A router of a raft group passes its limited logger to each of its cores.
+func TestLimitAppliesOnce(t *testing.T) {
+	to, seen := observer.New(zapcore.InfoLevel)
+	c := &clock{now: time.Now()}
+	log := Limit(zap.New(to, zap.WithClock(c)))
+	inner := Limit(log)
+	for range burst + 1 {
+		log.Warn("paused")
+		inner.Warn("paused")
+	}
+	c.now = c.now.Add(refill)
+	inner.Warn("paused")
+	want := []zap.Field{zap.Int("left_out", burst+2)}
+	if got := seen.All()[burst].Context; !slices.Equal(got, want) {
+		t.Errorf("the line has the fields %v", got)
 	}
 }

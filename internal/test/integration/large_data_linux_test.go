@@ -40,6 +40,7 @@ func TestDataLargerThanMemory(t *testing.T) {
 
 		s.Servers[1].Kill()
 		damaged := s.damageValues(s.Servers[1].Dir)
+		sinceDamage := s.Servers[1].LogPosition()
 		s.start(1)
 		s.awaitInSync()
 		for _, victim := range []int{0, 2, 1} {
@@ -51,7 +52,7 @@ func TestDataLargerThanMemory(t *testing.T) {
 			s.awaitInSync()
 			stop()
 		}
-		s.awaitLog(s.Servers[1], "is corrupt")
+		s.awaitLogAfter(s.Servers[1], sinceDamage, "is corrupt")
 		answers := s.forEachBulkKey(client, func(p redis.Pipeliner, key int) { p.Get(s.ctx, bulkKey(key)) }, checkBulkValue)
 		if answers != bulkKeys {
 			s.Errorf("%d of %d keys have their value, %d of which were damaged on one disk", answers, bulkKeys, damaged)

@@ -10,7 +10,7 @@ import (
 // Handler processes the events of one socket. The event loop's goroutine calls its methods.
 type Handler interface {
 	// Gather reads the socket, and appends the resulting core inputs to the batch. It is called when the
-	// socket is readable, when it was closed, and after Again.
+	// socket is readable, when it was closed, and after Again. Only after Again may it leave the socket unread.
 	Gather(t *Batch)
 	// NextAction is called after the step that consumed Gather's inputs, and after each Wake.
 	NextAction() Action
@@ -222,6 +222,9 @@ func (l *Loop) gatherFrom(queue []*Socket, t *Batch) (rest []*Socket) {
 		}
 		before := len(t.Inputs)
 		s.handler.Gather(t)
+		if s.prefetched != nil { // the next batch would overwrite it with another socket's data
+			panic("netpoll: a handler has left the data that was read ahead")
+		}
 		s.inputs = len(t.Inputs) - before
 		l.gathered = append(l.gathered, s)
 	}
@@ -245,7 +248,8 @@ func (l *Loop) runActions() {
 		case Read:
 			s.watch(true)
 		case Again:
-			l.enqueue(s) // epoll events in the meantime change nothing
+			s.readable = false // it may be queued already, and nothing must be read ahead for it
+			l.enqueue(s)       // epoll events in the meantime change nothing
 		case Wait:
 			s.watch(false)
 		case End:

@@ -199,6 +199,39 @@ func TestFullBatches(t *testing.T) {
 	}
 }
 
+// A handler that waits in the queue with unread data may choose Again, and then reads nothing in its turn. Data
+// that was read ahead for it would be overwritten with another socket's.
+func TestAgainWhileQueued(t *testing.T) {
+	var quiet *chatty
+	var far, other *net.TCPConn
+	iterations := 0
+	l := run(t, func([]step.Input) {
+		switch iterations++; iterations {
+		case 1: // the next batch fills up before the second socket
+			_, _ = far.Write(make([]byte, batchInputs))
+			_, _ = other.Write([]byte("its own"))
+		case 2:
+			quiet.turn = 2
+			quiet.Wake()
+			_, _ = far.Write([]byte("x"))
+		case 3:
+			_, _ = far.Write([]byte("another's"))
+		case 4:
+			_ = other.CloseWrite()
+		}
+	})
+	s, f := pair(t, l)
+	talker := &echo{Socket: s, each: true, over: make(chan struct{})}
+	far = f
+	s, other = pair(t, l)
+	quiet = &chatty{Socket: s, over: make(chan struct{})}
+	quiet.Serve(quiet, false)
+	talker.Serve(talker, false)
+	_, _ = f.Write(make([]byte, batchInputs))
+	<-quiet.over
+	require.Equal(t, string(quiet.got), "its own")
+}
+
 // A handler may end while it is queued.
 func TestEndWhileQueued(t *testing.T) {
 	var talker, quiet *echo

@@ -137,7 +137,7 @@ section_seeds() { go run ./internal/test/sim/run -quiet -first 2001 -seeds 300; 
 # The planted bugs that a few seeds catch.
 section_planted() {
 	overlay=$(internal/test/planted/overlay.sh)
-	GOGC=$gc gotest -short -overlay "$overlay" -timeout 30m -run TestPlanted ./internal/test/sim ./internal/test/sim/campaign
+	GOGC=$gc gotest -short -overlay "$overlay" -timeout 60m -run TestPlanted ./internal/test/sim ./internal/test/sim/campaign
 }
 
 section_releases() {

@@ -202,6 +202,7 @@ func (l *Loop) enqueue(s *Socket) {
 func (l *Loop) fillBatch(t *Batch) {
 	l.mu.Lock()
 	for _, s := range l.mu.closed {
+		s.sawClose = true
 		l.enqueue(s)
 	}
 	clear(l.mu.closed)
@@ -217,8 +218,9 @@ func (l *Loop) gatherFrom(queue []*Socket, t *Batch) (rest []*Socket) {
 	for ; n < len(queue) && (!t.full() || queue[n].prefetched != nil); n++ {
 		s := queue[n]
 		s.queued, s.readable = false, false
-		if s.handler == nil {
-			continue // it ended while queued
+		waits := s.action == Wait && !s.sawClose
+		if s.handler == nil || waits {
+			continue // it chose End or Wait while queued
 		}
 		before := len(t.Inputs)
 		s.handler.Gather(t)
@@ -244,12 +246,15 @@ func (l *Loop) runActions() {
 		if s.handler == nil {
 			continue // already ended
 		}
-		switch s.handler.NextAction() {
+		s.action = s.handler.NextAction()
+		if s.action != Read {
+			s.readable = false // it may be queued already, and nothing must be read ahead for it
+		}
+		switch s.action {
 		case Read:
 			s.watch(true)
 		case Again:
-			s.readable = false // it may be queued already, and nothing must be read ahead for it
-			l.enqueue(s)       // epoll events in the meantime change nothing
+			l.enqueue(s) // epoll events in the meantime change nothing
 		case Wait:
 			s.watch(false)
 		case End:
@@ -269,7 +274,9 @@ type loopState struct {
 	loop        *Loop
 	priority    bool
 	handler     Handler
+	action      Action // the handler's latest
 	queued      bool
+	sawClose    bool   // the socket is closed, so Gather is due even after Wait
 	watched     bool   // registered for read events
 	readable    bool   // epoll reported it readable, and the handler will read it
 	prefetched  []byte // read ahead for Batch.Read; nil if nothing was

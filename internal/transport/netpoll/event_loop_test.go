@@ -232,6 +232,43 @@ func TestAgainWhileQueued(t *testing.T) {
 	require.Equal(t, string(quiet.got), "its own")
 }
 
+// fickle is a handler that chooses the given actions, and then ends.
+type fickle struct {
+	*Socket
+	actions []Action
+	gathers int
+	over    chan struct{}
+}
+
+func (f *fickle) Gather(*Batch) { f.gathers++ }
+
+func (f *fickle) NextAction() Action {
+	if len(f.actions) == 0 {
+		close(f.over)
+		return End
+	}
+	next := f.actions[0]
+	f.actions = f.actions[1:]
+	if next == Wait {
+		f.Wake()
+	}
+	return next
+}
+
+// Wait also holds for a socket that is queued already.
+func TestWaitWhileQueued(t *testing.T) {
+	l := run(t, func([]step.Input) {})
+	s, _ := pair(t, l)
+	f := &fickle{Socket: s, actions: []Action{Again, Wait}, over: make(chan struct{})}
+	l.mu.Lock()
+	s.handler = f
+	l.mu.woken = append(l.mu.woken, s, s) // two wake-ups in one iteration
+	l.mu.Unlock()
+	l.wake()
+	<-f.over
+	require.Equal(t, f.gathers, 0)
+}
+
 // A handler may end while it is queued.
 func TestEndWhileQueued(t *testing.T) {
 	var talker, quiet *echo

@@ -123,6 +123,9 @@ func (s *Socket) Read(b []byte) (int, error) {
 
 // readRaw reads from the socket, below TLS.
 func (s *Socket) readRaw(b []byte) (int, error) {
+	if s.closed.Load() { // a writer may still keep the descriptor open
+		return 0, net.ErrClosed
+	}
 	n, err := s.trySyscall(unix.SYS_READ, b)
 	if n == 0 && err == nil && len(b) > 0 {
 		err = io.EOF

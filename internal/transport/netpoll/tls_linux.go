@@ -50,6 +50,9 @@ func (t *Batch) decrypt(socket *Socket, b []byte, err error) ([]byte, error) {
 		t.plaintext = t.plaintext[:len(t.plaintext)+n]
 		full = n == len(space)
 	}
+	if len(t.plaintext) > from && err != nil {
+		s.more, err = err != ErrAgain, nil // the next call returns it
+	}
 	return t.plaintext[from:len(t.plaintext):len(t.plaintext)], err
 }
 

@@ -6,10 +6,14 @@ import (
 	"bytes"
 	"crypto/tls"
 	"io"
+	"net"
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // A batched write to TLS clients that do not read reports no progress, and can be resumed with the same
@@ -44,6 +48,22 @@ func TestTLSWriteBatch(t *testing.T) {
 			t.Errorf("something else arrived; %v", err)
 		}
 	}
+}
+
+// The loop must return for a close_notify behind data that fills the batch's buffer exactly. Epoll will not
+// report it.
+func TestCloseNotifyAfterFullBuffer(t *testing.T) {
+	s, client := tlsPair(t, run(t, func([]step.Input) {}), "")
+	_, _ = client.Write(make([]byte, recordBytes))
+	require.NoError(t, client.CloseWrite())
+	require.NoError(t, client.NetConn().(*net.TCPConn).CloseWrite())
+	require.NoError(t, unix.SetNonblock(s.fd, false))
+	ciphertext := make([]byte, readBytes)
+	n, _, err := unix.Recvfrom(s.fd, ciphertext, unix.MSG_WAITALL)
+	require.NoError(t, err)
+	b, _ := new(Batch).decrypt(s, ciphertext[:n], nil)
+	require.Equal(t, len(b), recordBytes)
+	require.Equal(t, s.tls.more, true)
 }
 
 // retryWriter tracks the bytes that remain to be written.

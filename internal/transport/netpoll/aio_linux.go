@@ -18,6 +18,7 @@ type aio struct {
 	context uintptr // 0 = AIO is unavailable, and run makes one system call per operation
 	n       int     // number of queued operations
 	calls   [maxAIOBatch]aioCall
+	buffers [maxAIOBatch][]byte // keeps them alive, which the addresses in calls do not
 	list    [maxAIOBatch]*aioCall
 	events  [maxAIOBatch]aioEvent
 	results [maxAIOBatch]int64 // in the order of add: a byte count, or a negated errno
@@ -96,7 +97,7 @@ var aioWorks = sync.OnceValue(func() bool {
 	a.setUp()
 	for i, opcode := range [...]uint16{aioWrite, aioRead} {
 		a.n = 0
-		a.add(opcode, pair[i], probeByte[:])
+		a.add(opcode, pair[i], make([]byte, 1))
 		if a.submit() != 1 {
 			return false
 		}
@@ -107,20 +108,19 @@ var aioWorks = sync.OnceValue(func() bool {
 	return true
 })
 
-var probeByte [1]byte // global, because a stack may move
-
 func (a *aio) release() {
 	aioPool.Lock()
 	aioPool.list = append(aioPool.list, a)
 	aioPool.Unlock()
 }
 
-// add queues an operation for run. b must stay reachable and must not move until then.
+// add queues an operation for run.
 func (a *aio) add(opcode uint16, fd int, b []byte) {
 	a.calls[a.n] = aioCall{
 		index: uint64(a.n), opcode: opcode, fd: uint32(fd),
 		buf: uintptr(unsafe.Pointer(unsafe.SliceData(b))), length: uint64(len(b)),
 	}
+	a.buffers[a.n] = b
 	a.n++
 }
 
@@ -132,6 +132,7 @@ func (a *aio) run() []int64 {
 	}
 	a.collect(made)
 	n := a.n
+	clear(a.buffers[:n])
 	a.n = 0
 	return a.results[:n]
 }

@@ -7,8 +7,10 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
+	"runtime"
 	"testing"
 	"time"
+	"weak"
 
 	"golang.org/x/sys/unix"
 
@@ -65,6 +67,29 @@ func TestCloseNotifyAfterFullBuffer(t *testing.T) {
 	require.Equal(t, len(b), recordBytes)
 	require.Equal(t, s.tls.more, true)
 }
+
+// The reader may replace the ciphertext buffer before a batch is submitted, by answering a key update. The
+// kernel must not be given freed memory.
+func TestBatchKeepsCiphertext(t *testing.T) {
+	l := run(t, func([]step.Input) {})
+	s, _ := tlsPair(t, l, "")
+	closed, _ := pair(t, l)
+	closed.Close()
+	beforeSubmission := writerFunc(func() {
+		c := s.tls.transport
+		queued := weak.Make(&c.mu.outgoing[0])
+		c.mu.outgoing = bytes.Clone(c.mu.outgoing)
+		runtime.GC()
+		if queued.Value() == nil {
+			t.Error("the buffer of a queued write was freed")
+		}
+	})
+	submitWrites([]batchedWrite{{s, make([]byte, 100), writerFunc(func() {})}, {closed, nil, beforeSubmission}})
+}
+
+type writerFunc func()
+
+func (f writerFunc) OnWritten(int, error) { f() }
 
 // retryWriter tracks the bytes that remain to be written.
 type retryWriter struct {

@@ -10,7 +10,8 @@ import (
 // Handler processes the events of one socket. The event loop's goroutine calls its methods.
 type Handler interface {
 	// Gather reads the socket, and appends the resulting core inputs to the batch. It is called when the
-	// socket is readable, when it was closed, and after Again. Only after Again may it leave the socket unread.
+	// socket is readable, when it was closed, and after Again. Unless the socket has priority, it may
+	// leave it unread only after Again.
 	Gather(t *Batch)
 	// NextAction is called after the step that consumed Gather's inputs, and after each Wake.
 	NextAction() Action

@@ -28,6 +28,13 @@ func (c *Rounds) CheckMonotonicRead(r *Request, h *kv.Head) {
 	}
 }
 
+// checkServedVersion checks invariant 2 for a request that o has served.
+func (c *Rounds) checkServedVersion(o *Op, r *Request) {
+	if h := o.resultHead(); h.Exists() || !o.recalled { // the filter knows no tombstone's version
+		c.CheckMonotonicRead(r, h)
+	}
+}
+
 // assertBasis checks invariant 4 before o replies with o.Found. It uses the raw responses and the request
 // table, independently of copies.Responses.Decide.
 func (c *Rounds) assertBasis(o *Op) {

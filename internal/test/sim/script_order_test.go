@@ -175,3 +175,31 @@ func TestNobodySeesAWriteBeforeItsTurn(t *testing.T) {
 		}
 	}
 }
+
+// TestDeletedKeyIsReadBehindATurn reads a key whose tombstone a client has seen. The key filter answers without
+// that version, and the reply waits for a commit group.
+func TestDeletedKeyIsReadBehindATurn(t *testing.T) {
+	x := newCachingWorld()
+	defer x.Close()
+	x.do("set gone 1")
+	x.do("del gone")
+	x.Servers[0].Kill() // its return empties the cache
+	must(x.Servers[0].Start())
+	x.Pass(1000)
+	for n := range kv.Partitions { // builds the filters
+		x.send(fmt.Sprint("mget a b", n))
+		x.awaitReply()
+	}
+	x.Router.HoldSync = true
+	mset := step.Input{Op: step.OpMultiKey, Statements: []step.Statement{parseStatement("mset a 1 b 1")}}
+	for i, in := range []step.Input{mset, {Op: step.OpTurn}, commandInput("get gone")} {
+		in.Kind, in.Conn, in.Tag, in.Ordered = step.InRequest, 1, uint64(i), true
+		x.Router.Step(in)
+		x.Settle()
+	}
+	x.Router.HoldSync = false
+	x.Pass(100)
+	if r := x.reply; r.Tag != 2 || r.Code != command.Nil {
+		t.Errorf("the last reply is %+v, want the nil of GET", *r)
+	}
+}

@@ -1,6 +1,7 @@
 package respserver
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -93,4 +94,23 @@ func TestOverdraftIsPassedInOrder(t *testing.T) {
 			require.Equal(t, b.mayRead(c, holds, false), c == next)
 		}
 	}
+}
+
+// A blocked client may wait for a push that needs the overdraft.
+func TestBlockedClientPassesTheOverdraft(t *testing.T) {
+	s, e := startPort(t, func(c *Config) { c.Settings.RequestBytes = exemptBytes })
+	worker, producer := dial(t, s), dial(t, s)
+	e.holdReplies()
+	key, value := strings.Repeat("k", 2*exemptBytes), strings.Repeat("v", 1<<18)
+	worker.send(fmt.Sprintf("*3\r\n$5\r\nBLPOP\r\n$%d\r\n%s", len(key), key))
+	require.Eventually(t, "the overdraft", func() bool {
+		s.requests.mu.Lock()
+		defer s.requests.mu.Unlock()
+		return s.requests.mu.overdraft != nil
+	})
+	worker.send("\r\n$1\r\n0\r\n" + strings.Repeat("PING\r\n", exemptBytes/4))
+	<-e.arrived
+	producer.send(fmt.Sprintf("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n%s\r\n", len(value), value))
+	<-e.arrived
+	e.release()
 }

@@ -57,6 +57,22 @@ func (b *requestBudget) charge(c *Conn, before, now int64) []*Conn {
 	} else if now >= before || exhausted {
 		return nil
 	}
+	return b.takeWaitingLocked()
+}
+
+// yield ends c's claim to the overdraft. It returns the waiting connections to wake.
+func (b *requestBudget) yield(c *Conn) []*Conn {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.leaveQueueLocked(c)
+	if b.mu.overdraft != c {
+		return nil
+	}
+	b.passOverdraftLocked()
+	return b.takeWaitingLocked()
+}
+
+func (b *requestBudget) takeWaitingLocked() []*Conn {
 	if len(b.mu.waiting) == 0 {
 		return nil
 	}

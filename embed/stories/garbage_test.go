@@ -39,6 +39,8 @@ func writeKeys(t *testing.T, rdb *redis.Client, kind, prefix string, n, kB int) 
 }
 
 // Sessions of several times maxmemory come and go, and the live data stays below half of it.
+//
+//test:large
 func TestGarbageEvictsAndRefusesNothing(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{

@@ -68,6 +68,8 @@ func TestCacheOfPagedValues(t *testing.T) {
 }
 
 // Full servers refuse the edits that lengthen a paged value, and accept all that remove data.
+//
+//test:large
 func TestPagedValuesShrinkOnFullServers(t *testing.T) {
 	t.Parallel()
 	c := embedtest.Idle(t, embed.RouterConfig{})

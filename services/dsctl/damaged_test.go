@@ -21,6 +21,8 @@ import (
 
 // Two of three servers lose their disks. The large collections whose records survive are listed as damaged,
 // and keep their remaining members when they are salvaged.
+//
+//test:large
 func TestDamagedCollections(t *testing.T) {
 	c := embedtest.New(t, embed.RouterConfig{})
 	db, ctx := redis.NewClient(&redis.Options{Addr: c.Addr(), DB: 3}), t.Context()

@@ -233,6 +233,8 @@ func TestImportOfJSONMSetWithMissingParent(t *testing.T) {
 }
 
 // Two of three servers lose their disks, and with them a third of all pages.
+//
+//test:large
 func TestSalvageOfDocumentsAndPagedStrings(t *testing.T) {
 	t.Parallel()
 	c, ctx := embedtest.New(t, embed.RouterConfig{}), t.Context()

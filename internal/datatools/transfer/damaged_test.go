@@ -38,6 +38,8 @@ func corruptEverywhere(t *testing.T, c *embedtest.Cluster, text string) {
 
 // The corrupt keys fail at each place where a backup reads: in the record, in a later slice of a group, and
 // in the middle of a collection that is written to the spool as it arrives.
+//
+//test:large
 func TestBackupLeavesOutCorruptKeys(t *testing.T) {
 	t.Parallel()
 	c := startStore(t, embed.RouterConfig{})

@@ -119,6 +119,8 @@ func TestSnapshotsAreLimitedByMemory(t *testing.T) {
 }
 
 // The snapshot of a flat document holds its whole text in the router. A backup must do with few at a time.
+//
+//test:large
 func TestSnapshotsOfLongDocumentsAreLimited(t *testing.T) {
 	t.Parallel()
 	const documents = 60

@@ -55,17 +55,20 @@ func TestDuplexClientsBesideAFlood(t *testing.T) {
 // exchangeDuplex sends the commands count times, at a pace. It starts to read after a third of them, and reports
 // whether it got the replies as often.
 func exchangeDuplex(t *testing.T, conn net.Conn, commands, replies string, count int) bool {
-	const pace = 3 * time.Millisecond
+	pace, mayRead := time.Tick(3*time.Millisecond), make(chan struct{})
 	_ = conn.SetDeadline(time.Now().Add(embedtest.Limit))
 	var writing sync.WaitGroup
 	defer writing.Wait()
 	writing.Go(func() {
-		for range count {
+		for sent := range count {
+			if sent == count/3 {
+				close(mayRead)
+			}
 			_, _ = io.WriteString(conn, commands) // the reader notices a failure
-			time.Sleep(pace)
+			<-pace
 		}
 	})
-	time.Sleep(pace * time.Duration(count/3))
+	<-mayRead
 	got := make([]byte, len(replies))
 	for range count {
 		n, err := io.ReadFull(conn, got)

@@ -14,8 +14,8 @@ import (
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-// Asynchronous clients keep sending while replies that they have not read pile up. On a router that other clients
-// keep busy, each must still get the replies to its own commands.
+// Asynchronous clients keep sending while replies that they have not read pile up. On a router that other
+// clients keep busy, each must still get the replies to its own commands.
 //
 //test:large
 func TestDuplexClientsBesideAFlood(t *testing.T) {
@@ -52,8 +52,8 @@ func TestDuplexClientsBesideAFlood(t *testing.T) {
 	flooding.Wait()
 }
 
-// exchangeDuplex sends the commands count times, at a pace. It starts to read after a third of them, and reports
-// whether it got the replies as often.
+// exchangeDuplex sends the commands count times, at a pace. It starts to read after a third of them, and
+// reports whether it got the replies as often.
 func exchangeDuplex(t *testing.T, conn net.Conn, commands, replies string, count int) bool {
 	pace, mayRead := time.Tick(3*time.Millisecond), make(chan struct{})
 	_ = conn.SetDeadline(time.Now().Add(embedtest.Limit))

@@ -27,8 +27,8 @@ type Policy struct {
 	FromArchive bool
 	// KeepLibraries spares the store's function libraries in every mode. SkipLibraries adds none either.
 	KeepLibraries, SkipLibraries bool
-	// FindSurvivor, unless nil, returns a key of the source as it was at the end of the accident, or nil. If the
-	// store lacks a survivor, a client has deleted it on purpose, and KeepExisting leaves it so.
+	// FindSurvivor, unless nil, returns a key of the source as it was at the end of the accident, or nil. If
+	// the store lacks a survivor, a client has deleted it on purpose, and KeepExisting leaves it so.
 	FindSurvivor func(db int, key string) (*dump.Record, error)
 }
 

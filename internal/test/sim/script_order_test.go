@@ -176,8 +176,8 @@ func TestNobodySeesAWriteBeforeItsTurn(t *testing.T) {
 	}
 }
 
-// TestDeletedKeyIsReadBehindATurn reads a key whose tombstone a client has seen. The key filter answers without
-// that version, and the reply waits for a commit group.
+// TestDeletedKeyIsReadBehindATurn reads a key whose tombstone a client has seen. The key filter answers
+// without that version, and the reply waits for a commit group.
 func TestDeletedKeyIsReadBehindATurn(t *testing.T) {
 	x := newCachingWorld()
 	defer x.Close()

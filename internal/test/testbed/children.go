@@ -26,8 +26,8 @@ func (p *Program) Children() (pids []int) {
 	return pids
 }
 
-// trackDescendants returns a file for a new incarnation. Its children inherit the file, so the pipe behind it ends
-// when the last of them has exited.
+// trackDescendants returns a file for a new incarnation. Its children inherit the file, so the pipe behind it
+// ends when the last of them has exited.
 func (p *Program) trackDescendants() (*os.File, error) {
 	r, w, err := os.Pipe()
 	if err != nil {
@@ -40,8 +40,8 @@ func (p *Program) trackDescendants() (*os.File, error) {
 	return w, nil
 }
 
-// Close kills the process, and waits for the children of all its incarnations. A killed router's archiver writes
-// files for a moment longer, which would fail the removal of its directory.
+// Close kills the process, and waits for the children of all its incarnations. A killed router's archiver
+// writes files for a moment longer, which would fail the removal of its directory.
 func (p *Program) Close() {
 	p.Kill()
 	p.descendants.Wait()

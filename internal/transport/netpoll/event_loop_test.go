@@ -199,8 +199,8 @@ func TestFullBatches(t *testing.T) {
 	}
 }
 
-// A handler that waits in the queue with unread data may choose Again, and then reads nothing in its turn. Data
-// that was read ahead for it would be overwritten with another socket's.
+// A handler that waits in the queue with unread data may choose Again, and then reads nothing in its turn.
+// Data that was read ahead for it would be overwritten with another socket's.
 func TestAgainWhileQueued(t *testing.T) {
 	var quiet *chatty
 	var far, other *net.TCPConn

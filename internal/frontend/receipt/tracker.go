@@ -24,7 +24,7 @@ type Tracker struct {
 	ackedPosition int64 // at the last tick
 	stalledMillis int64 // for which a job has been unacknowledged, and ackedPosition unchanged
 	proxyAcked    int64 // Tick.ProxyAcked at the last tick
-	claimed       int64 // see ConfirmOnceAcked
+	claimed       int64 // see ConfirmOnceWritten
 
 	closing       bool  // see BeginClose
 	closeAt       int64 // value of now at which the close is judged
@@ -40,7 +40,8 @@ type trackedJob struct {
 type Tick struct {
 	ElapsedMillis int64 // since the last tick, without any time for which the router was paused
 	WindowMillis  int64
-	Acked         int64 // position up to which TCP has acknowledged the output
+	Written       int64 // position up to which the socket has taken the output
+	Acked         int64 // position up to which TCP has acknowledged it
 	ProxyAway     bool  // the connection passes through a follower that is away
 	ProxyLags     bool  // that follower still waits for the client's acknowledgement, so Acked proves nothing
 	ProxyAcked    int64 // if so, a number that grows with the client's acknowledgements
@@ -62,8 +63,8 @@ func (t *Tracker) OnPop(written int64, confirm func(id uint64)) {
 	}
 }
 
-// ConfirmOnceAcked follows OnPop if a write up to position was in progress when the command was read.
-func (t *Tracker) ConfirmOnceAcked(position int64) { t.claimed = position }
+// ConfirmOnceWritten postpones OnPop if a write up to position is in progress, and the client keeps up.
+func (t *Tracker) ConfirmOnceWritten(position int64) { t.claimed = position }
 
 // BeginClose stops all windows, because the connection ends. After CloseMillis, OnTick calls OnOrderlyClose for the
 // output up to position: that which had left when the client's FIN arrived, or 0 for any other end. Only the first
@@ -90,7 +91,7 @@ func (t *Tracker) OnTick(tick Tick, confirm func(id uint64)) (unreachable bool) 
 	if tick.ProxyLags {
 		tick.Acked, t.acked = 0, 0
 	}
-	t.OnPop(min(t.claimed, tick.Acked), confirm)
+	t.OnPop(min(t.claimed, tick.Written), confirm)
 	switch {
 	case tick.Reset:
 		t.abandon()

@@ -47,7 +47,8 @@ func (m *model) tick(tick Tick) []uint64 {
 	ids := m.confirm(func(j *modelJob) bool {
 		byWindow := !m.closing && !tick.AwaitsStore && (j.ackedTicks-1)*tickMillis >= tick.WindowMillis
 		byClose := closed && j.precedesTheEnd && !j.ReturnsOnClose
-		return j.ackedTicks > 0 && (j.claimed || !tick.Reset && (byWindow || byClose))
+		byPop := j.claimed && j.End <= tick.Written && !tick.ProxyAway
+		return byPop || j.ackedTicks > 0 && !tick.Reset && (byWindow || byClose)
 	})
 	if closed || tick.Reset || tick.ProxyAway {
 		m.jobs = nil
@@ -76,7 +77,7 @@ func TestTrackerAgreesWithModel(t *testing.T) {
 				m.jobs = append(m.jobs, &modelJob{Job: job})
 			case event < 18:
 				tracker.OnPop(written, confirm)
-				tracker.ConfirmOnceAcked(started)
+				tracker.ConfirmOnceWritten(started)
 				want = m.confirm(func(j *modelJob) bool { return j.End <= written })
 				for _, j := range m.jobs {
 					j.claimed = j.End <= started
@@ -96,7 +97,7 @@ func TestTrackerAgreesWithModel(t *testing.T) {
 			default:
 				away = rng.IntN(100) == 0
 				tick := Tick{
-					ElapsedMillis: tickMillis, WindowMillis: window, Acked: acked,
+					ElapsedMillis: tickMillis, WindowMillis: window, Written: written, Acked: acked,
 					ProxyAway: away, ProxyLags: rng.IntN(20) == 0, Reset: rng.IntN(50) == 0,
 					AwaitsStore: rng.IntN(10) == 0,
 				}

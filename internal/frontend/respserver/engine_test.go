@@ -3,6 +3,7 @@ package respserver
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -27,6 +28,8 @@ type mapEngine struct {
 	hold    bool
 	held    []heldReply
 	arrived chan struct{} // a token for each request while held
+
+	confirmedJobs atomic.Int64
 }
 
 type heldReply struct {
@@ -64,6 +67,10 @@ func (e *mapEngine) Submit(batch []step.Input) {
 	e.mu.Lock()
 	flush := map[Replies]bool{}
 	for i := range batch {
+		if batch[i].Kind == step.InReceived {
+			e.confirmedJobs.Add(1)
+			continue
+		}
 		r, body := e.core.Execute(&batch[i])
 		if e.hold {
 			e.held = append(e.held, heldReply{r, append([]byte(nil), body...)})

@@ -1,0 +1,103 @@
+//go:build !portable
+
+package respserver
+
+import (
+	"crypto/tls"
+	"fmt"
+	"net"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/sys/certs"
+	"github.com/distributedstorage/ds/internal/test/require"
+	"github.com/distributedstorage/ds/internal/transport/netpoll"
+)
+
+// withJobQueue makes q a job queue whose jobs no window confirms.
+func withJobQueue(c *Config) {
+	c.Settings.Redeliver, c.Settings.RedeliverMillis = []string{"q"}, 60*minute
+	c.Submit = c.Engine.(*mapEngine).Submit
+}
+
+// popJob has the worker pop from q, and returns its connection with the job ready for a Flush. The engine
+// holds further replies.
+func popJob(e *mapEngine, worker *testClient) *Conn {
+	e.holdReplies()
+	worker.send("RPOP q\r\n")
+	<-e.arrived
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	job := e.held[0]
+	job.r.Delivery, e.held = 1, nil
+	c := e.clients[job.r.Conn].(*Conn)
+	c.Reply(&job.r, job.body)
+	return c
+}
+
+// countConfirmedAfterReset resets the worker's connection, and returns how many jobs its end leaves confirmed.
+func countConfirmedAfterReset(s *Server, e *mapEngine, worker *testClient) int64 {
+	others, tcp := s.ConnCount()-1, netpoll.TCPConnOf(worker.conn)
+	require.NoError(worker.t, tcp.SetLinger(0))
+	require.NoError(worker.t, tcp.Close())
+	require.Eventually(worker.t, "the worker's connection has ended", func() bool { return s.ConnCount() == others })
+	return e.confirmedJobs.Load()
+}
+
+type writerFunc func()
+
+func (f writerFunc) OnWritten(int, error) { f() }
+
+// A worker can read its job and pop again before the writer has counted the reply as written. The reset that
+// follows leaves the last reply unacknowledged, and TLS makes that reply longer than it is in the output.
+func TestPopConfirmsAJobBeforeItsWriteReturns(t *testing.T) {
+	dir := t.TempDir()
+	require.Success(t)(certs.Generate(dir, []string{"127.0.0.1"}))
+	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, certs.CertFile), filepath.Join(dir, certs.KeyFile))
+	require.NoError(t, err)
+	s, e := startPort(t, func(c *Config) {
+		withJobQueue(c)
+		c.TLS, c.Settings.TLSPort = &tls.Config{Certificates: []tls.Certificate{pair}}, "127.0.0.1:0"
+	})
+	dial(t, s).expect("LPUSH q j", ":1")
+	producer := s.connections()[0].socket
+	producer.StopHandover()
+	conn := tls.Client(require.Dial(t, s.TLSAddr().String()), &tls.Config{InsecureSkipVerify: true})
+	worker := newTestClient(t, conn)
+	worker.expect("PING", "+PONG")
+	c := popJob(e, worker)
+	c.socket.StopHandover()
+
+	var batch netpoll.WriteBatch // it makes all writes before it reports the first
+	batch.Add(producer, []byte("+OK\r\n"), writerFunc(func() {
+		worker.want("$1", "j")
+		worker.send("RPOP q\r\n")
+		<-e.arrived
+	}))
+	c.Flush(&batch)
+	batch.Write()
+	e.release()
+	worker.want("$-1")
+	require.Equal(t, countConfirmedAfterReset(s, e, worker), 1)
+}
+
+func TestPopConfirmsNoJobWhoseWriteIsBlocked(t *testing.T) {
+	s, e := startPort(t, withJobQueue)
+	conn, accepted := require.TCPPair(t)
+	require.NoError(t, conn.(*net.TCPConn).SetReadBuffer(32<<10))
+	require.NoError(t, accepted.(*net.TCPConn).SetWriteBuffer(128<<10))
+	s.serveConn(accepted)
+	worker, job := newTestClient(t, conn), strings.Repeat("j", 768<<10)
+	length := fmt.Sprint("$", len(job))
+	worker.expect("*3\r\n$5\r\nLPUSH\r\n$1\r\nq\r\n"+length+"\r\n"+job, ":1")
+	c := popJob(e, worker)
+	flushAll(map[Replies]bool{c: true})
+	require.Eventually(t, "the worker's buffer is full", func() bool { return c.out.Written() > 128<<10 })
+
+	worker.send("RPOP q\r\n")
+	<-e.arrived
+	e.release()
+	worker.want(length, job, "$-1")
+	require.Equal(t, countConfirmedAfterReset(s, e, worker), 0)
+}

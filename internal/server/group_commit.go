@@ -33,7 +33,7 @@ func (c *connection) commitLoop() error {
 			switch {
 			case open:
 				err = c.groupCommit()
-			case interval != nil: // the next session may not start for a long time
+			case interval != nil || len(c.syncInterval) > 0: // the next session may not start for a long time
 				return c.syncOnce()
 			default:
 				return nil

@@ -1,9 +1,12 @@
 package server
 
 import (
+	"net"
 	"testing"
+	"time"
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -78,5 +81,19 @@ func TestIntervalSyncsAtTheEndOfALink(t *testing.T) {
 	r.accept()
 	if h, _ := d.Clone().Crash().Head(0, ownedKeys[0]); !h.Exists() {
 		t.Error("the write is not durable before the next hello")
+	}
+}
+
+// A committer that is short of CPU time finds the interval and the end of the connection at once.
+func TestIntervalSyncsAtTheEndOfAShortLink(t *testing.T) {
+	d, s := newDisk(), New(Config{})
+	s.store, s.replica = d, replica.New(replica.Config{Number: 1}, d)
+	for i := range 50 { // select chooses at random
+		conn, _ := net.Pipe()
+		c := s.newConnection(conn)
+		c.syncInterval <- time.Hour
+		close(c.wake)
+		require.NoError(t, c.runCommitter())
+		require.Equal(t, d.syncCount(), i+1)
 	}
 }

@@ -171,6 +171,7 @@ func TestPausedCommandNeedsALaterRound(t *testing.T) {
 	(<-rounds)()
 	a.want("+OK")
 	b.send("SET k v\r\n")
+	require.Eventually(t, "the paused command", func() bool { return s.pausedClients() == 1 })
 	b.wantNothing()
 	c.send("PING\r\n")
 	first := <-rounds // in progress when the pause ends
@@ -200,7 +201,8 @@ func TestWriterReplyFollowsThePush(t *testing.T) {
 	x.send("PING\r\n")
 	first := <-rounds // for both
 	x.send("PING\r\n")
-	x.wantNothing() // it needs the next round
+	require.Eventually(t, "both replies", func() bool { return s.findConn(1).out.Queued() == 2*len("+PONG\r\n") })
+	x.wantNothing() // the second needs the next round
 	invalidate(s, "k")
 	e.release()
 	first()

@@ -24,14 +24,14 @@ type rig struct {
 	mu      sync.Mutex
 	leader  int
 	changed chan struct{}
-	asked   chan struct{} // receives when the port asks for the leader
+	next    chan int // a leader that is elected right after the port has asked
 }
 
 func newRig(t *testing.T, adjust func(*Config)) *rig {
 	s, err := Listen("127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(s.Close)
-	r := &rig{Server: s, t: t, changed: make(chan struct{}), asked: make(chan struct{}, 1)}
+	r := &rig{Server: s, t: t, changed: make(chan struct{}), next: make(chan int, 1)}
 	own := topology.Ports{Plain: 6379, TLS: 6390, Sentinel: 26379}
 	cfg := Config{
 		Name: "mymaster", MaxConns: func() int { return 10 }, Leader: r.watch, IsDown: func(n int) bool { return n == 2 },
@@ -45,12 +45,13 @@ func newRig(t *testing.T, adjust func(*Config)) *rig {
 }
 
 func (r *rig) watch() (int, <-chan struct{}) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	select {
-	case r.asked <- struct{}{}:
+	case leader := <-r.next:
+		defer r.elect(leader)
 	default:
 	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	return r.leader, r.changed
 }
 
@@ -116,13 +117,15 @@ func TestWithoutLeaderQueriesWaitAndThenDisconnect(t *testing.T) {
 	r.elect(-1)
 	c := r.dial(nil)
 	c.expect("PING", "+PONG|")
-	c.expect(askAddress, "")
-	<-r.asked
-	r.elect(1)
-	c.expect("", "*2|$1|b|$4|6380|")
+	r.next <- 1
+	c.expect(askAddress, "*2|$1|b|$4|6380|")
 	r.elect(-1)
+	asked := time.Now()
 	c.expect(askAddress, "")
 	c.expectClosed()
+	if waited := time.Since(asked); waited < electionWait {
+		t.Errorf("disconnected after %v, want at least %v", waited, electionWait)
+	}
 }
 
 func TestSubscribersLearnEachNewLeader(t *testing.T) {

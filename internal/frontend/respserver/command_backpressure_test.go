@@ -110,7 +110,7 @@ func TestBlockedClientPassesTheOverdraft(t *testing.T) {
 	})
 	worker.send("\r\n$1\r\n0\r\n" + strings.Repeat("PING\r\n", exemptBytes/4))
 	<-e.arrived
-	producer.send(fmt.Sprintf("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n%s\r\n", len(value), value))
+	producer.send(set("k", len(value)) + value + "\r\n")
 	<-e.arrived
 	e.release()
 }

@@ -239,6 +239,9 @@ func (l *Loop) gatherFrom(queue []*Socket, t *Batch) (rest []*Socket) {
 // runActions calls NextAction for the sockets that were gathered or woken, and applies the results.
 func (l *Loop) runActions() {
 	l.mu.Lock()
+	for _, s := range l.mu.woken {
+		l.adoptHandlerLocked(s)
+	}
 	l.gathered = append(l.gathered, l.mu.woken...)
 	clear(l.mu.woken)
 	l.mu.woken = l.mu.woken[:0]
@@ -267,10 +270,22 @@ func (l *Loop) runActions() {
 	l.gathered = l.gathered[:0]
 }
 
-// loopState is the event loop's state for one socket. loop and priority do not change; only the loop's
-// goroutine accesses the fields after them.
+// adoptHandlerLocked installs the handler from Serve, if one is waiting.
+func (l *Loop) adoptHandlerLocked(s *Socket) {
+	if s.newHandler == nil {
+		return
+	}
+	s.handler, s.newHandler = s.newHandler, nil
+	if s.sawClose { // there was no handler to tell
+		l.enqueue(s)
+	}
+}
+
+// loopState is the event loop's state for one socket. loop does not change, nor does priority after Serve;
+// only the loop's goroutine accesses the fields after them.
 type loopState struct {
 	writesInPlace atomic.Bool // see StopHandover
+	newHandler    Handler     // on its way from Serve to the loop; guarded by loop.mu
 
 	loop        *Loop
 	priority    bool
@@ -287,12 +302,14 @@ type loopState struct {
 }
 
 // Serve starts calling m for the socket's events. Priority sockets are served before the others in each
-// iteration, and their writes are never handed over.
+// iteration, and their writes are never handed over. Wake and Close may be called before or during Serve.
 func (s *Socket) Serve(m Handler, priority bool) {
-	s.handler, s.priority = m, priority
 	if priority {
 		s.writesInPlace.Store(true)
 	}
+	s.loop.mu.Lock()
+	s.newHandler, s.priority = m, priority
+	s.loop.mu.Unlock()
 	s.Wake()
 }
 

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -342,6 +343,40 @@ func TestCloseFromOutside(t *testing.T) {
 		if _, err := s.Write([]byte("x")); err == nil {
 			t.Error("a closed socket takes bytes")
 		}
+	}
+}
+
+// A handler learns of a Close that the loop has processed before Serve.
+func TestCloseBeforeServe(t *testing.T) {
+	l := run(t, func([]step.Input) {})
+	for _, next := range []Action{Read, Wait} {
+		s, _ := pair(t, l)
+		s.Close()
+		other, _ := pair(t, l) // closed later, so the loop has processed both when it ends
+		witness := serveEcho(other)
+		other.Close()
+		<-witness.over
+		e := &echo{Socket: s, over: make(chan struct{})}
+		e.next.Store(int32(next))
+		s.Serve(e, false)
+		<-e.over
+		require.ErrorIs(t, e.err, net.ErrClosed)
+	}
+}
+
+// The loop may process a Wake or a Close while Serve runs. This test is for the race detector.
+func TestEventsDuringServe(t *testing.T) {
+	l := run(t, func([]step.Input) {})
+	for range 50 {
+		s, _ := pair(t, l)
+		var killer sync.WaitGroup
+		killer.Go(func() {
+			s.Wake()
+			s.Close()
+		})
+		runtime.Gosched()
+		<-serveEcho(s).over
+		killer.Wait()
 	}
 }
 

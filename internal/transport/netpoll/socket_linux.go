@@ -3,6 +3,7 @@
 package netpoll
 
 import (
+	"cmp"
 	"crypto/tls"
 	"io"
 	"net"
@@ -137,10 +138,7 @@ func (s *Socket) readRaw(b []byte) (int, error) {
 // with the same bytes.
 func (s *Socket) TryWrite(b []byte) (int, error) {
 	n, err := s.trySyscall(unix.SYS_WRITE, s.encrypt(b))
-	if err == ErrAgain {
-		err = nil
-	}
-	return s.advance(b, n), err
+	return s.finishWrite(b, n, err)
 }
 
 // TryWriteVector is like TryWrite for the concatenation of at most MaxVector buffers. With TLS it writes
@@ -164,13 +162,15 @@ func (s *Socket) encrypt(b []byte) []byte {
 	return b
 }
 
-// advance returns how many bytes of b count as written after the kernel accepted n bytes of encrypt's
-// result.
-func (s *Socket) advance(b []byte, n int) int {
-	if s.tls != nil {
-		return s.tls.advance(b, n)
+// finishWrite turns the kernel's result for the bytes from encrypt into the result of TryWrite for b.
+func (s *Socket) finishWrite(b []byte, n int, err error) (int, error) {
+	if err == ErrAgain {
+		err = nil
 	}
-	return n
+	if s.tls != nil {
+		return s.tls.advance(b, n), cmp.Or(err, s.tls.writeErr)
+	}
+	return n, err
 }
 
 // trySyscall makes a non-blocking system call while holding a reference to the descriptor.

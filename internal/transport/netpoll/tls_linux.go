@@ -15,8 +15,9 @@ import (
 type tlsState struct {
 	tls       *tls.Conn
 	transport *TLSTransport
-	more      bool // TLS may hold data that epoll can't report; only the loop accesses it
-	encrypted int  // plaintext bytes encrypted but not yet reported as written; only the writer accesses it
+	more      bool  // TLS may hold data that epoll can't report; only the loop accesses it
+	encrypted int   // plaintext bytes encrypted but not yet reported as written; only the writer accesses it
+	writeErr  error // why TLS encrypts no more, such as a fatal alert; only the writer accesses it
 }
 
 const (
@@ -79,7 +80,7 @@ func (s *tlsState) fill(b []byte) (n int, err error) {
 // encrypt returns the pending ciphertext, after encrypting the start of b if no plaintext is outstanding.
 func (s *tlsState) encrypt(b []byte) []byte {
 	if s.encrypted == 0 && len(b) > 0 {
-		s.encrypted, _ = s.tls.Write(b[:min(len(b), maxEncryptBytes)])
+		s.encrypted, s.writeErr = s.tls.Write(b[:min(len(b), maxEncryptBytes)])
 	}
 	c := s.transport
 	c.mu.Lock()

@@ -52,6 +52,39 @@ func TestTLSWriteBatch(t *testing.T) {
 	}
 }
 
+// Once TLS has answered a bad record with a fatal alert, each kind of write sends the alert and fails.
+func TestWriteAfterFatalAlert(t *testing.T) {
+	l := run(t, func([]step.Input) {})
+	for name, write := range map[string]func(s, other *Socket) (int, error){
+		"TryWrite": func(s, _ *Socket) (int, error) { return s.TryWrite([]byte("x")) },
+		"Write":    func(s, _ *Socket) (int, error) { return s.Write([]byte("x")) },
+		"batch of one": func(s, _ *Socket) (int, error) {
+			result := writeToAll(s)[0]
+			return result.n, result.err
+		},
+		"batch of two": func(s, other *Socket) (int, error) {
+			result := writeToAll(s, other)[0]
+			return result.n, result.err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, client := tlsPair(t, l, "")
+			other, _ := pair(t, l)
+			const badRecord = "\x17\x03\x03\x00\x01x"
+			require.Success(t)(io.WriteString(client.NetConn(), badRecord))
+			awaitBytes(t, s, len(badRecord))
+			_, err := s.Read(make([]byte, 1))
+			require.ErrorContains(t, err, "bad record MAC")
+			require.NoError(t, s.SetWriteDeadline(time.Now())) // ends a Write that makes no progress
+			n, err := write(s, other)
+			require.ErrorContains(t, err, "local error", "bad record MAC")
+			require.Equal(t, n, 0)
+			_, err = client.Read(make([]byte, 1))
+			require.ErrorContains(t, err, "remote error", "bad record MAC")
+		})
+	}
+}
+
 // The loop must return for a close_notify behind data that fills the batch's buffer exactly. Epoll will not
 // report it.
 func TestCloseNotifyAfterFullBuffer(t *testing.T) {

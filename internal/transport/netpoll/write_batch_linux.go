@@ -63,9 +63,6 @@ func submitWrites(writes []batchedWrite) {
 		w := &open[i]
 		w.socket.unref()
 		n, err := decodeResult(result)
-		if err == ErrAgain {
-			err = nil
-		}
-		w.then.OnWritten(w.socket.advance(w.bytes, n), err)
+		w.then.OnWritten(w.socket.finishWrite(w.bytes, n, err))
 	}
 }

@@ -42,39 +42,36 @@ func (t *Batch) decrypt(socket *Socket, b []byte, err error) ([]byte, error) {
 		return b, err
 	}
 	s.transport.incoming, s.transport.readErr = b, cmp.Or(err, ErrAgain)
-	from, full := len(t.plaintext), true
-	for full {
+	from := len(t.plaintext)
+	for err = nil; err == nil; {
 		var n int
 		t.plaintext = slices.Grow(t.plaintext, recordBytes)
-		space := t.plaintext[len(t.plaintext):cap(t.plaintext)]
-		n, err = s.fill(space)
+		n, err = s.tls.Read(t.plaintext[len(t.plaintext):cap(t.plaintext)])
 		t.plaintext = t.plaintext[:len(t.plaintext)+n]
-		full = n == len(space)
 	}
-	if len(t.plaintext) > from && err != nil {
-		s.more, err = err != ErrAgain, nil // the next call returns it
-	}
-	return t.plaintext[from:len(t.plaintext):len(t.plaintext)], err
+	b = slices.Clip(t.plaintext[from:])
+	return b, s.finishRead(len(b), err)
 }
 
-// read implements Socket.Read.
-func (s *tlsState) read(b []byte) (int, error) {
+// read implements Socket.Read. It decrypts until b is full or no input is left.
+func (s *tlsState) read(b []byte) (n int, err error) {
 	s.transport.readErr = nil
-	return s.fill(b)
-}
-
-// fill decrypts until b is full or no input is left.
-func (s *tlsState) fill(b []byte) (n int, err error) {
 	for n < len(b) && err == nil {
 		var one int
 		one, err = s.tls.Read(b[n:])
 		n += one
 	}
+	return n, s.finishRead(n, err)
+}
+
+// finishRead returns the error of a read that has decrypted n bytes and stopped at err. An error that
+// follows data waits for the next read, to which TLS reports it again.
+func (s *tlsState) finishRead(n int, err error) error {
 	s.more = n > 0 && err != ErrAgain
 	if n > 0 {
-		err = nil // the next call returns it
+		return nil
 	}
-	return n, err
+	return err
 }
 
 // encrypt returns the pending ciphertext, after encrypting the start of b if no plaintext is outstanding.

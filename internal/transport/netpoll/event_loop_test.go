@@ -2,6 +2,7 @@ package netpoll
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"net"
 	"os"
@@ -106,7 +107,10 @@ func TestManySockets(t *testing.T) {
 	var maxBatch int
 	done := make(chan struct{})
 	left := clients
+	allSending, resume := context.WithCancel(t.Context())
+	defer resume()
 	l := run(t, func(batch []step.Input) {
+		<-allSending.Done() // or the loop could finish each connection before the next one sends
 		maxBatch = max(maxBatch, len(batch))
 		for _, in := range batch {
 			b := got[in.Tag]
@@ -127,8 +131,10 @@ func TestManySockets(t *testing.T) {
 		body := bytes.Repeat([]byte{byte(i), byte(i + 1), byte(i + 3)}, size/3+1)[:size]
 		want[uint64(far.LocalAddr().(*net.TCPAddr).Port)] = body
 		serveEcho(s)
-		go func() { _, _ = far.Write(body) }()
+		require.Success(t)(far.Write(body[:1]))
+		go func() { _, _ = far.Write(body[1:]) }()
 	}
+	resume()
 	<-done
 	for port, body := range want {
 		if !bytes.Equal(got[port].Bytes(), body) {
@@ -386,6 +392,8 @@ func TestWriteWaits(t *testing.T) {
 	s, far := pair(t, l)
 	serveEcho(s)
 	const size = 32 << 20 // more than the kernel's buffers
+	// Without a fixed size, Linux may grow this buffer to 32 MiB during the first write.
+	require.NoError(t, far.SetReadBuffer(1<<20))
 	wrote := make(chan error, 1)
 	go func() {
 		_, err := s.Write(make([]byte, size))

@@ -70,7 +70,7 @@ type recordSize struct {
 	live          bool  // it has not expired, and is no empty collection
 	bytes         int64 // with the key, as maxmemory counts them
 	members       int64
-	digest        uint64 // the sum of hashMember over them
+	digest        uint64 // the sum of hashMember over them; only with Policy.FindSurvivor
 	largestMember int64  // bytes
 }
 
@@ -101,7 +101,9 @@ func (r *restoration) measureRecord(record *dump.Record) (recordSize, error) {
 		size.bytes += staging.StoredBytes(record.Type, m)
 		if countsAsMember(record.Type, m) {
 			size.members++
-			size.digest += hashMember(m)
+			if r.FindSurvivor != nil {
+				size.digest += hashMember(m)
+			}
 		}
 		size.largestMember = max(size.largestMember, int64(len(m.Name)), int64(len(m.Value)))
 		for _, word := range m.Row {

@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/distributedstorage/ds/internal/ops/health"
@@ -49,7 +48,7 @@ func startWithHangingDisks(t *testing.T) (s *store, hung *[raftcore.Members]atom
 	s, hung = prepare(t), new([raftcore.Members]atomic.Bool)
 	released := make(chan struct{})
 	for n := range s.cfg {
-		s.cfg[n].Router.FS = errorfs.Wrap(vfs.Default, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		s.cfg[n].Router.FS = errorfs.Wrap(s.cfg[n].Router.FS, errorfs.InjectorFunc(func(op errorfs.Op) error {
 			if hung[n].Load() && op.Kind.ReadOrWrite() == errorfs.OpIsWrite {
 				<-released
 			}

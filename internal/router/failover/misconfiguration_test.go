@@ -2,7 +2,6 @@ package failover
 
 import (
 	"context"
-	"os"
 	"testing"
 
 	"go.uber.org/zap"
@@ -26,7 +25,7 @@ func TestMisconfigurationIsLogged(t *testing.T) {
 			s.run()
 			s.leader()
 			s.stop(0, 1, 2)
-			require.NoError(t, os.RemoveAll(s.cfg[2].Router.Data))
+			require.NoError(t, s.cfg[2].Router.FS.RemoveAll(s.cfg[2].Router.Data))
 			cfg := s.cfg[2].Router
 			cfg.Metrics = nil
 			alone := router.New(cfg)

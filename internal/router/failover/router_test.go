@@ -3,7 +3,6 @@ package failover
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -30,7 +29,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // waitTimeout bounds each wait for an expected event. Only a failing test reaches it.
 const waitTimeout = 60 * time.Second
 
-// store is three routers and three servers in this process.
+// store is three routers and three servers in this process. Their volumes are in memory, because slow syncs
+// make a leader step down, and outlast the limits of a leadership transfer and of a planned stop.
 type store struct {
 	t       *testing.T
 	dir     string
@@ -54,7 +54,7 @@ func (s *store) run() {
 		s.start(n)
 	}
 	for n := range 3 {
-		r := server.New(server.Config{Server: config.Server{Router: strings.Join(dial, ","), SecretFile: s.cfg[0].Router.SecretFile, Number: placement.Server(n), Data: filepath.Join(s.dir, fmt.Sprint("server", n))}})
+		r := server.New(server.Config{FS: vfs.NewMem(), Server: config.Server{Router: strings.Join(dial, ","), SecretFile: s.cfg[0].Router.SecretFile, Number: placement.Server(n), Data: filepath.Join(s.dir, fmt.Sprint("server", n))}})
 		require.NoError(s.t, r.Start(s.t.Context()))
 		s.t.Cleanup(r.TurnOff)
 	}
@@ -79,7 +79,7 @@ func prepare(t *testing.T) *store {
 		c.Servers, c.Clients = testbed.FreePort().String(), testbed.FreePort().String()
 		c.SecretFile, c.Data, c.MaxKey, c.MaxClients = secret, filepath.Join(s.dir, fmt.Sprint("router", n)), 1000, 100
 		s.cfg[n] = Config{Number: n, Router: router.Config{Router: c}}
-		s.cfg[n].Router.FS = vfs.Default // it cannot truncate files, so the journal writes no ballast of 128 MiB
+		s.cfg[n].Router.FS = vfs.NewMem()
 	}
 	for n := range s.cfg {
 		s.cfg[n].Addresses = addresses
@@ -263,7 +263,7 @@ func TestTwoVolumesAreLost(t *testing.T) {
 	require.NoError(t, c.Set(t.Context(), "key", "value", 0).Err())
 	s.stop(0, 1, 2)
 	for n := range 2 {
-		require.NoError(t, os.RemoveAll(s.cfg[n].Router.Data))
+		require.NoError(t, s.cfg[n].Router.FS.RemoveAll(s.cfg[n].Router.Data))
 	}
 	s.start(0, 1, 2)
 	if err := s.client(0).Get(t.Context(), "key").Err(); err == nil || !strings.HasPrefix(err.Error(), "LOADING") {

@@ -15,7 +15,7 @@ import (
 func TestBlockedClients(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	lead, follower, next := s.awaitServing()
+	lead, follower, next := s.awaitSteady()
 	s.awaitWrite(lead)
 	db := s.client(lead)
 	awaitBlocked := func(n int) {

@@ -31,6 +31,18 @@ func (s *store) awaitServing() (lead, a, b int) {
 	return lead, (lead + 1) % raftcore.Members, (lead + 2) % raftcore.Members
 }
 
+// awaitSteady is awaitServing for a test that an unplanned election would fail. Afterwards a router must be
+// silent for 10 s, instead of 1 s, to count as down.
+func (s *store) awaitSteady() (lead, a, b int) {
+	s.t.Helper()
+	s.awaitServing()
+	for _, r := range s.routers {
+		r.member.StretchTicks(10)
+		s.t.Cleanup(func() { r.member.StretchTicks(1) }) // a leader without followers must time out to stop
+	}
+	return s.awaitServing()
+}
+
 // command sends an inline command on a new connection, and returns that with the first line of the reply.
 func (s *store) command(n int, line string) (net.Conn, *bufio.Reader, string) {
 	s.t.Helper()
@@ -145,7 +157,7 @@ func TestProxiedClientHasItsOwnAddress(t *testing.T) {
 			s.cfg[n].Router.Encrypt = encrypt
 			s.start(n)
 		}
-		lead, follower, _ := s.awaitServing()
+		lead, follower, _ := s.awaitSteady()
 		conn, in, _ := s.command(follower, "CLIENT INFO")
 		info, err := in.ReadString('\n')
 		if want := fmt.Sprintf("addr=%s laddr=%s ", conn.LocalAddr(), conn.RemoteAddr()); err != nil || !strings.Contains(info, want) {
@@ -183,7 +195,7 @@ func TestProbesAreInvisible(t *testing.T) {
 func TestStuckClientDoesNotDelayAHandover(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	lead, next, _ := s.awaitServing()
+	lead, next, _ := s.awaitSteady()
 	s.awaitWrite(lead)
 	require.NoError(t, s.client(lead).Set(t.Context(), "page", strings.Repeat("v", 20_000), 0).Err())
 	s.command(lead, strings.Repeat("GET page\r\n", 1000)) // and never reads the replies
@@ -207,7 +219,7 @@ func TestProxyTakesTwoDescriptors(t *testing.T) {
 		return len(files)
 	}
 	s := start(t)
-	_, follower, _ := s.awaitServing()
+	_, follower, _ := s.awaitSteady()
 	const clients = 80
 	before := count()
 	for range clients {

@@ -147,8 +147,7 @@ func (s *store) client(n int) *redis.Client {
 func TestLeadershipTransfer(t *testing.T) {
 	t.Parallel()
 	s := start(t)
-	lead := s.leader()
-	to := (lead + 1) % raftcore.Members
+	lead, to, _ := s.awaitSteady()
 	require.NoError(t, s.client(lead).Do(t.Context(), "DS", "LEAD", to).Err())
 	if next := s.leaderAfter(lead); next != to {
 		t.Errorf("router %d leads, not %d", next, to)

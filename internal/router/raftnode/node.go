@@ -118,6 +118,7 @@ type Member struct {
 	state  atomic.Pointer[State] // the latest of Core.State
 	staged atomic.Uint64         // counts received snapshots
 	writes chan diskJob
+	ticker *time.Ticker // set by Run
 
 	// stepping guards this block. Lock order: stepping, the core's locks, mu.
 	stepping        sync.Mutex
@@ -165,6 +166,7 @@ func New(cfg Config, random uint64) (*Member, error) {
 
 // Run starts the member's goroutines. From then on it calls Core.
 func (m *Member) Run() {
+	m.ticker = time.NewTicker(raftcore.TickMillis * time.Millisecond)
 	m.refreshState()
 	m.checkFreeSpace()
 	m.tasks.Go(m.run)
@@ -177,6 +179,11 @@ func (m *Member) Run() {
 			m.tasks.Go(func() { m.dialPeer(n) })
 		}
 	}
+}
+
+// StretchTicks sets the state machine's timeouts to a multiple of their usual lengths. It is for tests.
+func (m *Member) StretchTicks(factor int) {
+	m.ticker.Reset(time.Duration(factor) * raftcore.TickMillis * time.Millisecond)
 }
 
 // TurnOff stops the member abruptly, as the exit of its process would.
@@ -300,13 +307,12 @@ func (m *Member) postInputLocked(from *session, in raftcore.Input) {
 
 // run steps the state machine for ticks and posted inputs until TurnOff.
 func (m *Member) run() {
-	ticker := time.NewTicker(raftcore.TickMillis * time.Millisecond)
-	defer ticker.Stop()
+	defer m.ticker.Stop()
 	for {
 		select {
 		case <-m.stop:
 			return
-		case <-ticker.C:
+		case <-m.ticker.C:
 			// Queued events come first: after a pause they may show that nothing has timed out.
 			m.stepInput(nil, raftcore.Input{Kind: raftcore.InTick})
 		case <-m.wake:

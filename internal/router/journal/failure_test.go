@@ -91,6 +91,7 @@ func failedJournal(t *testing.T, fs vfs.FS, armed *atomic.Bool) *Journal {
 	if r := <-reports; r.Err == nil {
 		t.Fatalf("reported %+v", r)
 	}
+	<-j.fence.idle() // Reopen fails while another call is in progress
 	return j
 }
 
@@ -185,7 +186,6 @@ func TestDismantled(t *testing.T) {
 	var armed atomic.Bool
 	j := failedJournal(t, failingSyncs(&armed), &armed)
 	armed.Store(false)
-	<-j.fence.idle()
 	again, err := j.Reopen()
 	require.NoError(t, err)
 	j.Dismantle()

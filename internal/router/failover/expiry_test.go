@@ -39,6 +39,7 @@ func TestTTLDoesNotGrowAtFailover(t *testing.T) {
 		return nil
 	})
 	s.await("the router follows", func(context.Context) error {
+		s.handOver(lead) // after an unplanned election, its view of the others would never change
 		if state := s.routers[lead].listRouters()[next].State; state != "follows" {
 			return fmt.Errorf("it is %s", state)
 		}

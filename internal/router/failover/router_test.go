@@ -222,9 +222,12 @@ func TestOverriddenSettingIsDropped(t *testing.T) {
 			s.cfg[n].Router.MaxClients = flag
 		}
 		s.restart()
-		if got, err := s.client(s.leader()).ConfigGet(t.Context(), "maxclients").Result(); got["maxclients"] != fmt.Sprint(flag) {
+		lead := s.leader()
+		if got, err := s.client(lead).ConfigGet(t.Context(), "maxclients").Result(); got["maxclients"] != fmt.Sprint(flag) {
 			t.Errorf("started with %d it has %v, %v", flag, got, err)
 		}
+		awaitDrop := s.routers[lead].journal.SettingsCommit() // the leader serves before that commit
+		require.NoError(t, awaitDrop())
 	}
 }
 
@@ -258,8 +261,12 @@ func TestTwoVolumesAreLost(t *testing.T) {
 	t.Parallel()
 	s := start(t)
 	c := s.client(s.leader())
-	require.NoError(t, c.Do(t.Context(), "ACL", "SETUSER", "writer").Err())
 	require.NoError(t, c.Set(t.Context(), "key", "value", 0).Err())
+	require.NoError(t, c.Do(t.Context(), "ACL", "SETUSER", "writer").Err())
+	require.Eventually(t, "both writes on router 2, which no commit needs", func() bool {
+		rows, err := s.routers[2].journal.Settings()
+		return err == nil && strings.Contains(rows["users"], "writer")
+	})
 	s.stop(0, 1, 2)
 	for n := range 2 {
 		require.NoError(t, s.cfg[n].Router.FS.RemoveAll(s.cfg[n].Router.Data))

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
 
@@ -44,6 +45,19 @@ func dsctl(addr string, args ...string) (stdout, stderr string, status int) {
 	var out, notes bytes.Buffer
 	status = run(context.Background(), append([]string{"--addr", addr}, args...), &out, &notes)
 	return out.String(), notes.String(), status
+}
+
+// pollToTimeout runs a command that polls r until its --timeout. On a busy machine a short timeout can end
+// before the first reply, so it is doubled until the command gets as far as its second request.
+func pollToTimeout(r *fakerouter.Router, args string) (output string, status int) {
+	for timeout := 50 * time.Millisecond; ; timeout *= 2 {
+		before := len(r.Log())
+		out, notes, status := dsctl(r.Addr(), append(strings.Fields(args), "--timeout", timeout.String())...)
+		gotReply := len(r.Log()) >= before+2
+		if gotReply || timeout > time.Minute {
+			return out + notes, status
+		}
+	}
 }
 
 // golden compares with testdata/name.
@@ -126,8 +140,8 @@ func TestConvergedExitStatus(t *testing.T) {
 	if status != exitNo || !strings.Contains(out, "no") {
 		t.Errorf("status %d: %s", status, out)
 	}
-	if _, _, status := dsctl(r.Addr(), "--timeout", "50ms", "converged", "--wait", "--every", "1ms"); status != exitNo {
-		t.Errorf("time was up: status %d", status)
+	if out, status := pollToTimeout(r, "converged --wait --every 1ms"); status != exitNo {
+		t.Errorf("time was up: status %d: %s", status, out)
 	}
 }
 
@@ -175,7 +189,6 @@ func TestMayStop(t *testing.T) {
 		{[]string{"server-1"}, exitNo, "server-1 may not stop: server 0 is down\n"},
 		{[]string{"server-2", "--json"}, exitNo, "\"some of its keys have no other replica\""},
 		{[]string{"server-1", "--wait", "--every", "1ms"}, exitOK, "server-1 may stop\n"},
-		{[]string{"server-2", "--wait", "--every", "1ms", "--timeout", "50ms"}, exitNo, "no other replica"},
 		{[]string{"server-3"}, exitFailed, "there is no server 3: the servers are 0 … 2"},
 		{[]string{"2"}, exitFailed, `"2" is not a process name`},
 		{[]string{"router"}, exitNo, "there is no other router"},
@@ -184,6 +197,10 @@ func TestMayStop(t *testing.T) {
 		if status != c.status || !strings.Contains(out+notes, c.says) {
 			t.Errorf("%q: status %d, %s%s", c.args, status, out, notes)
 		}
+	}
+	r.SetReply("DS SERVERS", servers("in-sync", []any{}, []any{}, []any{int64(2)}))
+	if out, status := pollToTimeout(r, "may-stop server-2 --wait --every 1ms"); status != exitNo || !strings.Contains(out, "no other replica") {
+		t.Errorf("time was up: status %d: %s", status, out)
 	}
 	three := fakerouter.Start(t, "127.0.0.1:0")
 	three.SetReply("DS ROUTERS", []any{
@@ -196,12 +213,15 @@ func TestMayStop(t *testing.T) {
 	for args, want := range map[string]string{
 		"may-stop router-2": "router-2 may stop\n", "may-stop router": "router may not stop: router 2 is down\n",
 		"may-stop router-3": "there is no router-3", "routers": "2       down      ?\n", "routers lead 0": "",
-		"routers lead 1 --timeout 300ms": "router 1 did not become leader in time", "routers lead": "needs the number of the new leader",
+		"routers lead": "needs the number of the new leader",
 	} {
 		out, notes, _ := dsctl(three.Addr(), strings.Fields(args)...)
 		if !strings.Contains(out+notes, want) || want == "" && out+notes != "" {
 			t.Errorf("%s: %s%s", args, out, notes)
 		}
+	}
+	if out, _ := pollToTimeout(three, "routers lead 1"); !strings.Contains(out, "router 1 did not become leader in time") {
+		t.Errorf("time was up: %s", out)
 	}
 	three.SetReply("DS ROUTERS", fakerouter.Error("LOADING no router leads: two of the three must reach each other"))
 	if _, notes, _ := dsctl(three.Addr(), "routers"); !strings.Contains(notes, "is up, but the group has no leader: dsctl status --ops") {

@@ -41,7 +41,7 @@ func TestLeadWithoutAKnownLeader(t *testing.T) {
 	router := fakerouter.Start(t, "127.0.0.1:0")
 	router.SetReply("DS LEAD 1", "OK")
 	router.SetReply("DS ROUTERS", fakerouter.Error("LOADING no router leads"))
-	if _, notes, status := dsctl(router.Addr(), "--timeout", "1s", "routers", "lead", "1"); status != exitFailed || !strings.Contains(notes, "no other leader has responded") {
+	if notes, status := pollToTimeout(router, "routers lead 1"); status != exitFailed || !strings.Contains(notes, "no other leader has responded") {
 		t.Errorf("status %d: %s", status, notes)
 	}
 }

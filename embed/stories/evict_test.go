@@ -10,6 +10,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -18,7 +20,7 @@ import (
 // rejected.
 func TestCacheThatEvicts(t *testing.T) {
 	t.Parallel()
-	c := start(t)
+	c := embedtest.New(t, embed.RouterConfig{Deadline: patientDeadline})
 	db := connect(t, redis.Options{Addr: c.Router().ClientsAddr(), MaxRetries: -1})
 	ctx := testContext(t)
 	const maxMemory = 1 << 20

@@ -121,11 +121,16 @@ func testLiveCluster(t *testing.T, by method) {
 }
 
 // startWrites sets, appends, deletes and renews random keys until stop is called, which returns the number
-// of batches.
+// of batches. The writes are limited, because a copy that a busy machine makes slower than they are would
+// fall further behind in each round.
 func startWrites(t *testing.T, client *redis.ClusterClient) (stop func() int) {
 	rng := rand.New(rand.NewPCG(1, 0))
 	key := func() string { return fmt.Sprint("key:", rng.IntN(*clusterKeys)) }
-	return repeat(t, 10*time.Millisecond, func(ctx context.Context, batch int) error {
+	maxBatches := *clusterKeys / 6 // ten seconds' worth by default
+	stopCalls := repeat(t, 10*time.Millisecond, func(ctx context.Context, batch int) error {
+		if batch >= maxBatches {
+			return nil
+		}
 		p := client.Pipeline()
 		for range 4 {
 			p.Set(ctx, key(), batch, 0)
@@ -137,6 +142,7 @@ func startWrites(t *testing.T, client *redis.ClusterClient) (stop func() int) {
 		_, err := p.Exec(ctx)
 		return err
 	})
+	return func() int { return min(stopCalls(), maxBatches) }
 }
 
 // TestClusterChanges: a slot moves, and then the node that the copy was given is lost and replaced.

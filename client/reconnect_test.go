@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/client"
+	"github.com/distributedstorage/ds/internal/sys/freeport"
 	"github.com/distributedstorage/ds/internal/test/fakerouter"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
@@ -35,9 +36,9 @@ func TestClientBeforeRouter(t *testing.T) {
 }
 
 func TestReconnectsByItself(t *testing.T) {
-	r, c := startRouterAndClient(t)
+	addr := freeAddr(t)
+	r, c := fakerouter.Start(t, addr), startClient(t, addr)
 	require.NoError(t, c.Set(testContext(t), "k", []byte("v")))
-	addr := r.Addr()
 	r.Stop()
 	for c.SendGet("k") == nil { // until the client detects the loss
 		_, _ = c.Wait(testContext(t), "k")
@@ -120,8 +121,10 @@ func TestDisconnectedBeforeFailureIsReported(t *testing.T) {
 	}
 }
 
+// freeAddr returns an address that no other test takes while nothing listens on it.
 func freeAddr(t *testing.T) string {
-	l := require.Listen(t)
-	defer l.Close()
-	return l.Addr().String()
+	addr, reservation, err := freeport.Reserve()
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = reservation.Close() })
+	return addr.String()
 }

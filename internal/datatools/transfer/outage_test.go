@@ -46,7 +46,7 @@ func TestFailover(t *testing.T) {
 // noticed.
 func TestWaitsForALeader(t *testing.T) {
 	for _, closed := range []bool{false, true} {
-		r := fakerouter.Start(t, "127.0.0.1:0")
+		r := fakerouter.Start(t, testbed.FreePort().String())
 		r.SetReplyToAll(fakerouter.Error("LOADING no router leads"))
 		a := transfer.Address{Host: r.Addr()}
 		if closed {

@@ -155,6 +155,9 @@ func (s *scenario) underLoad(c robustness.Scenario, inject func(s *scenario)) {
 // timings are at or below the defaults, to detect failures quickly. No guarantee depends on them.
 var timings = []string{"--deadline", "400ms", "--heartbeat", "100ms", "--away-after", "2s", "--sweep-interval", "500ms"}
 
+// patientTimings keep slow syncs from marking a server as slow or down. A killed one closes its connection.
+var patientTimings = []string{"--deadline", "10s", "--away-after", "20s"}
+
 // awaitProgress waits until progressWrites more writes are acknowledged.
 func (s *scenario) awaitProgress() {
 	s.Helper()

@@ -13,11 +13,6 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
-// shortCleanTime keeps a slow server's recovery well within waitTimeout. The clean time doubles whenever
-// the server reconnects and is slow again, up to 16 times its value. That is 80 s by default, and one late
-// response restarts it.
-const shortCleanTime = "1200ms"
-
 func TestSlowLinks(t *testing.T) {
 	t.Parallel()
 	for what, rules := range map[string]faultproxy.Rules{
@@ -39,7 +34,7 @@ func TestSlowLinks(t *testing.T) {
 				s.Links[0].Heal()
 				s.Links[1].Heal()
 				s.awaitInSync()
-			}, "--slow-clean", shortCleanTime)
+			})
 		})
 	}
 }

@@ -31,9 +31,7 @@ func TestBackupsWithTheLastRelease(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := defineStore(t, testbed.Config{Binaries: c.store, Routers: 1})
-			if c.store == binaries {
-				s.skipBallast()
-			}
+			s.skipBallast()
 			require.NoError(t, s.StartInSync(s.ctx))
 			data := new(sampledata.Set)
 			if knowsCollections(t) {

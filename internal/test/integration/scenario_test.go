@@ -113,9 +113,7 @@ func defineStore(t *testing.T, c testbed.Config) *scenario {
 func startStore(t *testing.T, b testbed.Binaries, routers int, settings ...string) *scenario {
 	t.Helper()
 	s := defineStore(t, testbed.Config{Binaries: b, Routers: routers, Proxied: true, Flags: slices.Concat(timings, settings)})
-	if b == binaries {
-		s.skipBallast()
-	}
+	s.skipBallast()
 	require.NoError(t, s.Start(s.ctx))
 	s.awaitInSync() // it also connects the client, before a fault can prevent that
 	return s

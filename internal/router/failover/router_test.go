@@ -29,8 +29,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // waitTimeout bounds each wait for an expected event. Only a failing test reaches it.
 const waitTimeout = 60 * time.Second
 
-// store is three routers and three servers in this process. Their volumes are in memory, because slow syncs
-// make a leader step down, and outlast the limits of a leadership transfer and of a planned stop.
+// store is three routers and three servers in this process. The routers' volumes are in memory, because slow
+// syncs make a leader step down, and outlast the limits of a leadership transfer and of a planned stop.
 type store struct {
 	t       *testing.T
 	dir     string
@@ -54,7 +54,7 @@ func (s *store) run() {
 		s.start(n)
 	}
 	for n := range 3 {
-		r := server.New(server.Config{FS: vfs.NewMem(), Server: config.Server{Router: strings.Join(dial, ","), SecretFile: s.cfg[0].Router.SecretFile, Number: placement.Server(n), Data: filepath.Join(s.dir, fmt.Sprint("server", n))}})
+		r := server.New(server.Config{Server: config.Server{Router: strings.Join(dial, ","), SecretFile: s.cfg[0].Router.SecretFile, Number: placement.Server(n), Data: filepath.Join(s.dir, fmt.Sprint("server", n))}})
 		require.NoError(s.t, r.Start(s.t.Context()))
 		s.t.Cleanup(r.TurnOff)
 	}
@@ -272,8 +272,8 @@ func TestTwoVolumesAreLost(t *testing.T) {
 		require.NoError(t, s.cfg[n].Router.FS.RemoveAll(s.cfg[n].Router.Data))
 	}
 	s.start(0, 1, 2)
-	if err := s.client(0).Get(t.Context(), "key").Err(); err == nil || !strings.HasPrefix(err.Error(), "LOADING") {
-		t.Errorf("a router without a volume answers %v", err)
+	if _, _, reply := s.command(0, "GET key"); !strings.HasPrefix(reply, "-LOADING") {
+		t.Errorf("a router without a volume answers %q", reply)
 	}
 	s.stop(0, 1, 2)
 

@@ -45,6 +45,8 @@ func TestBallastGrowsWithTheWrites(t *testing.T) {
 }
 
 // The journal writes more than its ballast holds, and less than a memtable.
+//
+//test:large
 func TestSmallBallastCoversAFullDisk(t *testing.T) {
 	d := newSmallDisk(1 << 40)
 	o := Options{FS: d, GrowBallast: true}

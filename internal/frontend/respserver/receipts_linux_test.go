@@ -36,7 +36,7 @@ func popJob(e *mapEngine, worker *testClient) *Conn {
 	return c
 }
 
-// countConfirmedAfterReset resets the worker's connection, and returns how many jobs its end leaves confirmed.
+// countConfirmedAfterReset resets the worker's connection, and returns the number of confirmed jobs.
 func countConfirmedAfterReset(s *Server, e *mapEngine, worker *testClient) int64 {
 	others, tcp := s.ConnCount()-1, netpoll.TCPConnOf(worker.conn)
 	require.NoError(worker.t, tcp.SetLinger(0))

@@ -3,12 +3,10 @@ package integration
 import (
 	"cmp"
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"strconv"
@@ -119,14 +117,8 @@ func startStore(t *testing.T, b testbed.Binaries, routers int, settings ...strin
 	return s
 }
 
-// skipBallast gives each router a sparse ballast file, which saves it from writing 128 MiB at its first start.
-// The tests of full disks remove the file, and so get a real one.
-func (s *scenario) skipBallast() {
-	for _, p := range s.Routers {
-		file := filepath.Join(p.Dir, "ballast")
-		require.NoError(s.T, errors.Join(os.Mkdir(p.Dir, 0o700), os.WriteFile(file, nil, 0o600), os.Truncate(file, 256<<20)))
-	}
-}
+// skipBallast calls SkipBallast. The tests of full disks remove its file, and so get a real one.
+func (s *scenario) skipBallast() { require.NoError(s.T, s.SkipBallast()) }
 
 // underLoad completes and runs a scenario, whose fault is inject. Then it checks the logs of the stopped store.
 func (s *scenario) underLoad(c robustness.Scenario, inject func(s *scenario)) {

@@ -33,12 +33,20 @@ func start(t *testing.T) string {
 	return router.ClientsAddr()
 }
 
-// defineStore returns a store of processes that has not been started. It is closed when the test ends.
+// defineStore returns a store of processes that has not been started. It is closed when the test ends. A
+// failed test prints the routers' logs, which show an unplanned election.
 func defineStore(t *testing.T, c testbed.Config) *testbed.Processes {
 	c.Binaries, c.Dir = buildBinaries(t), t.TempDir()
 	store, err := testbed.New(c)
 	require.NoError(t, err)
-	t.Cleanup(store.Close)
+	t.Cleanup(func() {
+		if store.Close(); t.Failed() {
+			for _, p := range store.Routers {
+				t.Logf("%s:\n%s", p.Name, p.Tail(15))
+			}
+		}
+	})
+	require.NoError(t, store.SkipBallast())
 	return store
 }
 

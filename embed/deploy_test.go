@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -63,17 +62,14 @@ func TestPrometheus(t *testing.T) {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 	}()
-	missing := named
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for end := time.After(time.Minute); len(missing) > 0; {
-		select {
-		case <-tick.C:
-			known := scrapedMetricNames(address)
-			missing = slices.DeleteFunc(slices.Clone(named), func(name string) bool { return slices.Contains(known, name) })
-		case <-end:
-			t.Fatalf("metrics still missing after a minute: %s", strings.Join(missing, ", "))
-		}
+	var missing []string
+	err := require.Poll(t.Context(), require.WaitLimit, func() bool {
+		known := scrapedMetricNames(address)
+		missing = slices.DeleteFunc(slices.Clone(named), func(name string) bool { return slices.Contains(known, name) })
+		return len(missing) == 0
+	})
+	if err != nil {
+		t.Fatalf("metrics are missing (%v): %s", err, strings.Join(missing, ", "))
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/internal/test/require"
@@ -75,18 +74,14 @@ func metricDocLines(t *testing.T, address string) map[string]string {
 // leader.
 func leaderMetricDocLines(t *testing.T) map[string]string {
 	addresses := startRaftGroup(t)
-	for poll, timeout := time.Tick(50*time.Millisecond), time.After(time.Minute); ; {
-		for _, address := range addresses {
-			if lines := metricDocLines(t, address); lines["ds_router_lacks_entries"] != "" {
-				return lines
-			}
-		}
-		select {
-		case <-poll:
-		case <-timeout:
-			t.Fatal("no router became the leader")
-		}
-	}
+	var lines map[string]string
+	require.Eventually(t, "a leader", func() bool {
+		return slices.ContainsFunc(addresses, func(address string) bool {
+			lines = metricDocLines(t, address)
+			return lines["ds_router_lacks_entries"] != ""
+		})
+	})
+	return lines
 }
 
 func sorted(lines map[string]string) string {

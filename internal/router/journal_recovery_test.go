@@ -57,7 +57,7 @@ func newFaultyDisk(only string) *faultyDisk {
 }
 
 // testTimeout limits waits for expected events. Only a failing test reaches it.
-const testTimeout = 30 * time.Second
+const testTimeout = require.WaitLimit
 
 func do(t *testing.T, w *syncClient, do *command.Command, key, value, want string) {
 	t.Helper()

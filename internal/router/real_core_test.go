@@ -2,7 +2,9 @@ package router
 
 import (
 	"context"
+	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -170,28 +172,11 @@ func startReal(t *testing.T, cfg Config) *Router {
 // awaitServers waits until every server is in the given state.
 func awaitServers(t *testing.T, r *Router, want status.State) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
-	defer cancel()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		list, err := r.Servers(ctx)
+	require.Eventually(t, fmt.Sprint("all servers to be ", want), func() bool {
+		list, err := r.Servers(t.Context())
 		require.NoError(t, err)
-		n := 0
-		for i := range list {
-			if list[i].State == want {
-				n++
-			}
-		}
-		if n == len(list) {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatalf("servers are %+v", list)
-		}
-	}
+		return !slices.ContainsFunc(list, func(s status.ServerStatus) bool { return s.State != want })
+	})
 }
 
 func TestRealCoreWritesAndReads(t *testing.T) {

@@ -24,7 +24,7 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // testTimeout bounds every wait. Only a failing test reaches it.
-const testTimeout = 30 * time.Second
+const testTimeout = require.WaitLimit
 
 // disk is an in-memory store whose syncs a test can block, fail and count.
 type disk struct {

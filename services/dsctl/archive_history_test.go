@@ -17,7 +17,7 @@ func TestHistoryFindsTheMoment(t *testing.T) {
 	const key = "cart:\x1b[2J"
 	s, ctx := startArchivedStore(t), t.Context()
 	awaitRows := func(n int) (h archive.History) {
-		require.Within(t, 2*time.Minute, "the history", func() bool {
+		require.Eventually(t, "the history", func() bool {
 			out, _, _ := dsctl("", "--json", "archive", "history", s.dir, "--match", "cart:*")
 			return json.Unmarshal([]byte(out), &h) == nil && len(h.Rows) == n
 		})

@@ -49,7 +49,7 @@ func (s *archivedStore) startArchiver() {
 }
 
 func (s *archivedStore) awaitListed(text string, times int) {
-	require.Within(s.t, 2*time.Minute, text, func() bool {
+	require.Eventually(s.t, text, func() bool {
 		out, _, _ := dsctl("", "archive", "list", s.dir)
 		return strings.Count(out, text) >= times
 	})

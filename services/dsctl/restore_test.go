@@ -16,7 +16,7 @@ import (
 // awaitPointWith returns the time of the newest restore point, once that has a key.
 func (s *archivedStore) awaitPointWith(key string) string {
 	var out, notes string
-	require.Within(s.t, 2*time.Minute, key, func() bool {
+	require.Eventually(s.t, key, func() bool {
 		out, notes, _ = dsctl("", "export", s.dir, "--match", key)
 		return strings.Contains(out, key)
 	})

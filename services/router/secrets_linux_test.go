@@ -69,7 +69,7 @@ func collectOutputs(t *testing.T, addr string) map[string]string {
 	t.Helper()
 	client := redis.NewClient(&redis.Options{Addr: addr, Password: word + "1", MaxRetries: -1, DisableIdentity: true})
 	defer client.Close()
-	err := testbed.Until(t.Context(), 20*time.Second, "a router", func(ctx context.Context) (bool, string) {
+	err := testbed.Until(t.Context(), testbed.WaitTimeout, "a router", func(ctx context.Context) (bool, string) {
 		err := client.Ping(ctx).Err()
 		return err == nil, fmt.Sprint(err)
 	})

@@ -25,7 +25,7 @@ func TestLibraryIsLoadedOnABrokenDisk(t *testing.T) {
 	if do("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() return 1 end)") == nil {
 		t.Error("FUNCTION LOAD was acknowledged")
 	}
-	require.Within(t, embedtest.Limit, "a failed health check", func() bool { return c.Router().Healthy() != nil })
+	require.Eventually(t, "a failed health check", func() bool { return c.Router().Healthy() != nil })
 	c.Router().BreakDisk(false)
 	c.Await("the router recovers", func(context.Context) error {
 		return errors.Join(c.Router().Healthy(), do("SCRIPT", "LOAD", "return 1"))

@@ -38,7 +38,7 @@ func TestRouterDiskFailsOnce(t *testing.T) {
 	if err := db.Set(ctx, c.Key(0, 0, 9), []byte("refused")); !errors.Is(err, client.ErrUnknown) && !errors.Is(err, client.ErrBusy) {
 		t.Fatalf("a write on the broken disk: %v", err)
 	}
-	require.Within(t, embedtest.Limit, "a failed health check", func() bool { return c.Router().Healthy() != nil })
+	require.Eventually(t, "a failed health check", func() bool { return c.Router().Healthy() != nil })
 	for i := range 5 { // on servers 2 and 0, which are up
 		key := c.Key(0, 2, i)
 		if v, err := db.Fetch(ctx, key); err != nil || string(v) != fmt.Sprint("value 2 ", i) {

@@ -21,7 +21,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-const longLimit = 2 * time.Minute
+const longLimit = require.WaitLimit
 
 // site is a store with its archive.
 type site struct {
@@ -67,7 +67,7 @@ func (p *process) stop() error { p.cancel(); return p.wait() }
 
 func (p *process) await(part string) *process {
 	p.t.Helper()
-	require.Within(p.t, longLimit, part, func() (found bool) {
+	require.Eventually(p.t, part, func() (found bool) {
 		for text := range p.notes.Range {
 			found = found || strings.Contains(text.(string), part)
 		}
@@ -78,7 +78,7 @@ func (p *process) await(part string) *process {
 
 func (s *site) awaitReport(goal string, holds func(health.Archive) bool) {
 	s.t.Helper()
-	require.Within(s.t, longLimit, goal, func() bool {
+	require.Eventually(s.t, goal, func() bool {
 		var r health.Archive
 		text, _ := s.db.Do(s.t.Context(), "DS", "ARCHIVE", "STATUS").Text()
 		return json.Unmarshal([]byte(text), &r) == nil && holds(r)

@@ -34,7 +34,7 @@ func TestOnlyAnAccidentIsAMassDeletion(t *testing.T) {
 		p.RPush(ctx, "active", n, n)
 	})
 	s.do("CONFIG", "SET", "maxmemory-policy", "volatile-lru", "maxmemory", 1)
-	require.Within(t, longLimit, "eviction", func() bool {
+	require.Eventually(t, "eviction", func() bool {
 		s.db.Set(ctx, "pressure", 1, 0)
 		return len(s.db.Keys(ctx, "evicted*").Val()) == 0
 	})

@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 }
 
 // testTimeout bounds every wait. Only a failing test reaches it.
-const testTimeout = time.Minute
+const testTimeout = require.WaitLimit
 
 // server is a Redis or a store, as its clients see it.
 type server struct {
@@ -292,20 +292,24 @@ func (m *migration) ended() bool {
 // awaitSync waits until the store has all changes from before the call.
 func (m *migration) awaitSync() *migration {
 	m.t.Helper()
-	m.awaitSyncFor(testTimeout)
+	m.awaitSyncFor(require.WaitLimit)
 	return m
 }
 
+// awaitSyncFor is awaitSync for a copy whose size a flag sets.
 func (m *migration) awaitSyncFor(limit time.Duration) {
 	m.t.Helper()
 	began := time.Now()
-	require.Within(m.t, limit, "the copy to catch up", func() bool {
+	err := require.Poll(m.t.Context(), limit, func() bool {
 		if m.ended() {
 			m.t.Fatalf("the copy has ended: %v", m.err)
 		}
 		elapsed, s := time.Since(began), m.Status()
 		return s.Phase == migrate.Following && s.Lag < elapsed
 	})
+	if err != nil {
+		m.t.Fatalf("the copy has not caught up: %v", err)
+	}
 }
 
 func (m *migration) awaitNote(part string) {

@@ -27,7 +27,7 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // waitTimeout bounds each wait for an expected event. Only a failing test reaches it.
-const waitTimeout = 60 * time.Second
+const waitTimeout = require.WaitLimit
 
 // store is three routers and three servers in this process. The routers' volumes are in memory, because slow
 // syncs make a leader step down, and outlast the limits of a leadership transfer and of a planned stop.

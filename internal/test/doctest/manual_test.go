@@ -179,18 +179,14 @@ exec $GOBIN/server "$@" --ops 127.0.0.1:0 --data ~/ds-0 --router $to`,
 	c := client.New(strings.TrimSpace(clients))
 	defer c.TurnOff()
 	require.NoError(t, c.Start(ctx))
-	look := time.NewTicker(50 * time.Millisecond)
-	defer look.Stop()
-	for ; ; <-look.C {
+	require.Eventually(t, "server 0 to be in sync", func() bool {
 		list, err := c.Servers(ctx)
 		if err != nil {
 			log, _ := Block{Text: "tail ~/*.log"}.Paste(context.Background(), home, env)
 			t.Fatalf("%v\n%s", err, log)
 		}
-		if list[0].State == client.InSync {
-			return
-		}
-	}
+		return list[0].State == client.InSync
+	})
 }
 
 // portCommand returns a shell command that prints one of the router's listening addresses, once it serves.

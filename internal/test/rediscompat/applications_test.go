@@ -49,7 +49,7 @@ var applications = []application{
 
 const (
 	// waitTimeout limits every wait. Only a failing test reaches it.
-	waitTimeout = 2 * time.Minute
+	waitTimeout = require.WaitLimit
 	// jobsPerStage is the number of jobs that each application enqueues before, between and after faults.
 	jobsPerStage = 40
 	// endOfOutput follows the last line of a process.

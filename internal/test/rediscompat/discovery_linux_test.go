@@ -74,7 +74,7 @@ func compareExactly(t *testing.T, ours, theirs, script string) {
 func compareTopology(t *testing.T, ours, theirs trio) {
 	compare := func(ours, theirs string, commands ...string) {
 		commands = slices.Concat(commands, []string{"HELLO 3"}, commands)
-		require.NoError(t, testbed.Until(t.Context(), waitTimeout/4, "the replies are equal", func(context.Context) (bool, string) {
+		require.NoError(t, testbed.Until(t.Context(), waitTimeout, "the replies are equal", func(context.Context) (bool, string) {
 			got, want := difftest.Transcript(t, ours, commands...), difftest.Transcript(t, theirs, commands...)
 			var differences string
 			for i, command := range commands {

@@ -180,8 +180,7 @@ func (c *counter) record(line string) {
 // await waits until reached, which is called with the lock held, returns true.
 func (c *counter) await(t *testing.T, goal string, reached func() bool) {
 	t.Helper()
-	const limit = 40 * time.Second
-	if err := testbed.Until(t.Context(), limit, c.name+": "+goal, func(context.Context) (bool, string) {
+	if err := testbed.Until(t.Context(), waitTimeout, c.name+": "+goal, func(context.Context) (bool, string) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		return reached(), "\n" + strings.Join(c.log, "\n")

@@ -10,12 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
-)
-
-const (
-	waitTimeout  = 2 * time.Minute // only a failing test reaches it
-	maxPollPause = 10 * time.Millisecond
 )
 
 // NoError ends the test unless err is nil.
@@ -55,25 +49,6 @@ func ErrorContains(t testing.TB, err error, parts ...string) {
 	t.Helper()
 	if err == nil || slices.ContainsFunc(parts, func(p string) bool { return !strings.Contains(err.Error(), p) }) {
 		t.Fatalf("got error %v, want one that contains %q", err, parts)
-	}
-}
-
-// Eventually polls holds on the caller's goroutine until it returns true. After two minutes it ends the test
-// with "timed out waiting for" and the goal.
-func Eventually(t testing.TB, goal string, holds func() bool) {
-	t.Helper()
-	Within(t, waitTimeout, goal, holds)
-}
-
-// Within is like Eventually, with the caller's time limit.
-func Within(t testing.TB, limit time.Duration, goal string, holds func() bool) {
-	t.Helper()
-	end := time.Now().Add(limit)
-	for pause := 100 * time.Microsecond; !holds(); pause = min(2*pause, maxPollPause) {
-		if time.Now().After(end) {
-			t.Fatalf("timed out waiting for %s", goal)
-		}
-		time.Sleep(pause)
 	}
 }
 

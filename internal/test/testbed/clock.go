@@ -4,41 +4,19 @@ import (
 	"context"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-const (
-	// ClockPoll is the interval at which time limits are checked.
-	ClockPoll = 50 * time.Millisecond
-	// clockStep is the real time after which the clock is due to move.
-	clockStep = 10 * time.Millisecond
-	// maxCredit is the most that one step counts. Timers are up to a millisecond late on an idle machine too.
-	maxCredit = clockStep + time.Millisecond
-)
+// ClockPoll is the interval at which time limits are checked.
+const ClockPoll = 50 * time.Millisecond
 
-var (
-	counted    atomic.Int64
-	startClock = sync.OnceFunc(scheduleStep)
-)
+var processClock = sync.OnceValue(require.StartClock)
 
-// Now reads the clock of all time limits. A timer moves the clock, and the time by which that timer is late
-// does not count. So the clock slows down while threads wait for a CPU, and stops while the machine is
-// paused.
-func Now() time.Duration {
-	startClock()
-	return time.Duration(counted.Load())
-}
-
-func scheduleStep() {
-	began := time.Now()
-	time.AfterFunc(clockStep, func() {
-		counted.Add(int64(min(time.Since(began), maxCredit)))
-		scheduleStep()
-	})
-}
+// Now reads a [require.Clock] that runs for as long as this process.
+func Now() time.Duration { return processClock().Now() }
 
 // WithTimeout is like context.WithTimeout, on the clock of Now. The context has no deadline; its cause tells
 // whether it has timed out.

@@ -7,31 +7,29 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/distributedstorage/ds/internal/test/load"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // WaitTimeout bounds waits for events that must happen, but for which the store guarantees no time limit.
-const WaitTimeout = 90 * time.Second
+const WaitTimeout = require.WaitLimit
 
-// maxPollPause bounds the pause between two polls, which starts short because many waits are.
-const maxPollPause = 100 * time.Millisecond
+// attemptTimeout ends a poll that hangs, as on a paused process, so that the next one can succeed.
+const attemptTimeout = 5 * time.Second
 
-// Until calls poll until it reports done. The limit is on the clock of Now. On timeout, the error includes
-// the last state that poll returned.
+// Until is [require.Poll] for a condition that asks a store. Its error includes the last state that poll
+// returned.
 func Until(ctx context.Context, limit time.Duration, goal string, poll func(context.Context) (done bool, state string)) error {
-	waiting, stop := WithTimeout(ctx, limit)
-	defer stop()
-	for pause := time.Millisecond; ; pause = min(3*pause, maxPollPause) {
-		attempt, cancel := context.WithTimeout(ctx, 5*time.Second)
-		done, state := poll(attempt)
-		cancel()
-		if done {
-			return nil
-		}
-		if !load.Sleep(waiting, pause) {
-			return fmt.Errorf("%w waiting until %s; last state: %s", context.Cause(waiting), goal, state)
-		}
+	var state string
+	err := require.Poll(ctx, limit, func() (done bool) {
+		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
+		defer cancel()
+		done, state = poll(attempt)
+		return done
+	})
+	if err != nil {
+		return fmt.Errorf("%w waiting until %s; last state: %s", err, goal, state)
 	}
+	return nil
 }
 
 // Retry is like Until, for an attempt that is done when it returns no error.

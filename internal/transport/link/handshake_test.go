@@ -12,7 +12,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-const testTimeout = 20 * time.Second
+const testTimeout = require.WaitLimit
 
 // authenticateBoth runs the handshake on both ends, and returns both results.
 func authenticateBoth(a, b net.Conn, as, bs Side, secretA, secretB string) (errA, errB error) {

@@ -121,7 +121,7 @@ func (r *rig) ended(t *testing.T) {
 
 func (r *rig) until(t *testing.T, f func(made, ended int) bool) {
 	t.Helper()
-	require.Within(t, 10*time.Second, "the connection counts", func() bool { return f(r.Connections()) })
+	require.Eventually(t, "the connection counts", func() bool { return f(r.Connections()) })
 }
 
 func TestFrozenHidesTheEnd(t *testing.T) {

@@ -112,7 +112,7 @@ func (v sampleVolume) runWith(settings config.Standalone, use func(sampleSession
 	case s.store = <-started:
 	}
 	var err error
-	require.Within(v, time.Minute, "the store serves or names --salvage", func() bool {
+	require.Eventually(v, "the store serves or names --salvage", func() bool {
 		err = s.store.Ready()
 		return err == nil || strings.Contains(err.Error(), "--salvage")
 	})

@@ -48,7 +48,7 @@ const volumeSize = "1g"
 
 // newCluster prepares three routers and four servers below dir. The caller closes it.
 func newCluster(b testbed.Binaries, dir string) (*cluster, error) {
-	group, err := testbed.New(testbed.Config{Binaries: b, Dir: dir, Routers: 3, Proxied: true})
+	group, err := testbed.New(testbed.Config{Binaries: b, Dir: dir, Routers: 3, Proxied: true, RealBallast: true})
 	if err != nil {
 		return nil, err
 	}

@@ -47,6 +47,7 @@ func newStore(name string, c testbed.Config) (s *store, err error) {
 		return nil, err
 	}
 	s = &store{name: name, limit: routerLimit, series: map[string][]point{}, stopLoad: func() {}}
+	c.RealBallast = true
 	s.Processes, err = testbed.New(c)
 	return s, err
 }

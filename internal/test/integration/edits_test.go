@@ -37,7 +37,6 @@ func TestEditsSurviveFaultsAndTransfers(t *testing.T) {
 	archive := filepath.Join(t.TempDir(), "archive")
 	flags := append([]string{"--heartbeat", "100ms", "--sweep-interval", "500ms", "--archive", archive}, patientTimings...)
 	s := defineStore(t, testbed.Config{Routers: 3, Flags: flags})
-	s.skipBallast()
 	require.NoError(t, s.StartInSync(s.ctx))
 	editors := s.createEditors()
 	s.editDuring(editors,
@@ -57,7 +56,6 @@ func TestEditsSurviveFaultsAndTransfers(t *testing.T) {
 	s.awaitRestorePoint(archive)
 	runDsctl(t, binaries, "export", archive, "--rdb", exported)
 	target := defineStore(t, testbed.Config{Flags: patientTimings})
-	target.skipBallast()
 	require.NoError(t, target.StartInSync(s.ctx))
 	for _, source := range []string{backup, archive, exported} {
 		runDsctl(t, binaries, "--addr", target.Clients(), "restore", source)

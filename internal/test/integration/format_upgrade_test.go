@@ -174,7 +174,6 @@ func TestLastReleaseJoinsANewStore(t *testing.T) {
 	for name, routers := range map[string]int{"server": 1, "router": 3} {
 		t.Run(name, func(t *testing.T) {
 			s := defineStore(t, testbed.Config{Routers: routers, Flags: timings})
-			s.skipBallast()
 			switch {
 			case name == "server":
 				s.Servers[2].Binary = old.Server

@@ -147,7 +147,7 @@ func (s *scenario) moveRouter(mib int) {
 	s.Router.Kill()
 	require.NoError(s.T, os.Rename(s.Router.Dir, s.Router.Dir+"-old"))
 	mount(s.T, s.Router.Dir, mib)
-	require.NoError(s.T, os.RemoveAll(s.Router.Dir+"-old/ballast")) // it would fill a small disk
+	require.NoError(s.T, os.RemoveAll(s.Router.Dir+"-old/ballast")) // it is sparse, and the router must reserve a real one
 	require.NoError(s.T, os.CopyFS(s.Router.Dir, os.DirFS(s.Router.Dir+"-old")))
 	s.startRouter()
 	s.awaitInSync()

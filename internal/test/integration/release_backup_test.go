@@ -31,7 +31,6 @@ func TestBackupsWithTheLastRelease(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := defineStore(t, testbed.Config{Binaries: c.store, Routers: 1})
-			s.skipBallast()
 			require.NoError(t, s.StartInSync(s.ctx))
 			data := new(sampledata.Set)
 			if knowsCollections(t) {

@@ -111,14 +111,10 @@ func defineStore(t *testing.T, c testbed.Config) *scenario {
 func startStore(t *testing.T, b testbed.Binaries, routers int, settings ...string) *scenario {
 	t.Helper()
 	s := defineStore(t, testbed.Config{Binaries: b, Routers: routers, Proxied: true, Flags: slices.Concat(timings, settings)})
-	s.skipBallast()
 	require.NoError(t, s.Start(s.ctx))
 	s.awaitInSync() // it also connects the client, before a fault can prevent that
 	return s
 }
-
-// skipBallast calls SkipBallast. The tests of full disks remove its file, and so get a real one.
-func (s *scenario) skipBallast() { require.NoError(s.T, s.SkipBallast()) }
 
 // underLoad completes and runs a scenario, whose fault is inject. Then it checks the logs of the stopped store.
 func (s *scenario) underLoad(c robustness.Scenario, inject func(s *scenario)) {

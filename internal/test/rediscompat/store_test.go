@@ -46,7 +46,6 @@ func defineStore(t *testing.T, c testbed.Config) *testbed.Processes {
 			}
 		}
 	})
-	require.NoError(t, store.SkipBallast())
 	return store
 }
 

@@ -2,16 +2,27 @@ package testbed
 
 import (
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 )
 
-// SkipBallast gives each router of a new store a sparse ballast file. That saves it from writing 128 MiB
-// at its first start, which delays the syncs of all other stores.
-func (s *Processes) SkipBallast() (err error) {
-	for _, p := range s.Routers {
-		file := filepath.Join(p.Dir, "ballast")
-		err = errors.Join(err, os.Mkdir(p.Dir, 0o700), os.WriteFile(file, nil, 0o600), os.Truncate(file, 256<<20))
+// sparseBallastBytes exceeds the ballast that a router of any release wants.
+const sparseBallastBytes = 256 << 20
+
+// createSparseBallast gives a router's volume a ballast file without blocks, unless it has one. Otherwise the
+// router reserves 128 MiB at its first start. Earlier releases write them, which keeps the disk busy.
+func createSparseBallast(dir string) error {
+	err := os.MkdirAll(dir, 0o700)
+	if err != nil {
+		return err
 	}
-	return err
+	file, err := os.OpenFile(filepath.Join(dir, "ballast"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(file.Truncate(sparseBallastBytes), file.Close())
 }

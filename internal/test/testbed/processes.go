@@ -28,6 +28,9 @@ type Config struct {
 	Servers  int      // the default is the constant Servers
 	Flags    []string // additional router flags
 	Proxied  bool     // put fault proxies into the links
+	// RealBallast makes the routers reserve disk space as in production, for tests of full disks and for
+	// measurements. By default their ballast files are sparse.
+	RealBallast bool
 }
 
 // Processes is a store made of local processes. They keep their addresses when they restart.
@@ -97,6 +100,11 @@ func New(c Config) (*Processes, error) {
 		if p := s.AddServer(); c.Proxied && c.Routers == 1 {
 			s.Links = append(s.Links, nil)
 			p.SetFlag("--router", via(&s.Links[n], s.links[0]))
+		}
+	}
+	if !c.RealBallast {
+		for _, p := range s.Routers {
+			failure = errors.Join(failure, createSparseBallast(p.Dir))
 		}
 	}
 	if failure != nil {

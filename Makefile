@@ -15,6 +15,8 @@ FUZZTIME ?= 60s
 SOAK_PHASES := steady,sessions,operations,idle
 # The settings of deploy/test.sh, so that both share the build cache.
 BUILD_ENV = GOGC=400 CGO_ENABLED=0 GOFLAGS="$$(go env GOFLAGS) -trimpath"
+# Runs a command whose syncs take no time, as deploy/test.sh does.
+NOSYNC := go run ./internal/test/nosync
 
 # Helm, versitygw and Kubernetes are built once, and without optimization, which is faster.
 TOOLS := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/distributedstorage
@@ -53,7 +55,7 @@ test: # Runs unit tests, in-process stores and simulator scenarios; needs only G
 test-integration: # Runs the race detector, real processes under faults, and the manual's commands
 	@deploy/test.sh integration
 
-test-sim: # Runs 2,000 simulator seeds and the planted bugs
+test-sim: # Runs 2,000 simulator seeds
 	@deploy/test.sh sim
 
 test-compat: # Tests against earlier releases, Redis' own suite, client libraries, job queues and a browser
@@ -102,14 +104,14 @@ vulncheck: # Checks the dependencies against the Go vulnerability database
 redis-suite: # Runs Redis' own tests, from Debian's source package, against the store
 	@deploy/needs.sh tcl redis-tools
 	source=$$(deploy/redis-source.sh) && \
-		DS_REDIS_SOURCE=$$source go test -count=1 -parallel 6 -timeout 10m -v -run RedisSuite ./internal/test/rediscompat
+		DS_REDIS_SOURCE=$$source $(NOSYNC) go test -count=1 -parallel 6 -timeout 10m -v -run RedisSuite ./internal/test/rediscompat
 
 compat: # Checks compatibility with every release: volumes, archives, backups, link protocol, Go packages, names
-	@deploy/compat.sh
-	go test -vet=off -count=1 -run 'VolumesOfAllFormats|SampleOf' ./embed/stories ./internal/test/integration
+	@$(NOSYNC) deploy/compat.sh
+	$(NOSYNC) go test -vet=off -count=1 -run 'VolumesOfAllFormats|SampleOf' ./embed/stories ./internal/test/integration
 
 clients: # Runs a dozen client libraries against the store, also through failovers (make deps CLIENTS=1)
-	DS_CLIENTS=all go test -count=1 -timeout 20m -v -run Clients ./internal/test/rediscompat
+	DS_CLIENTS=all $(NOSYNC) go test -count=1 -timeout 20m -v -run Clients ./internal/test/rediscompat
 
 e2e: images # Runs the e2e suite on containers
 	TEST_E2E=1 go test -count=1 -timeout 10m -v ./e2e/...

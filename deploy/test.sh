@@ -16,7 +16,11 @@ skip() {
 # go test skips vet here, because `make lint` runs it on everything.
 GOFLAGS="$(go env GOFLAGS) -trimpath"
 export GOFLAGS CGO_ENABLED=0
-cachedtest() { go test -vet=off -timeout 20m "$@"; }
+go_test=(go test -vet=off -timeout 20m)
+
+# nosync runs a command whose syncs take no time, so that a busy disk can't fail it. Containers keep real syncs.
+nosync() { go run ./internal/test/nosync "$@"; }
+cachedtest() { nosync "${go_test[@]}" "$@"; }
 gotest() { cachedtest -count=1 "$@"; }
 
 # racetest is gotest with the race detector. pebblegozstd selects the compressor that Pebble uses without cgo.
@@ -68,6 +72,9 @@ containing() { grep -lE "$1" $(printf '%s/*.go ' "${@:2}") | sed 's,/[^/]*$,,' |
 with_tests() { containing "^func $(tests "$1" | tr -d '^$')\(" $all; }
 except() { grep -vxF "$1"; }
 
+# The tests with these directives run only in the section "serial".
+serial='timing|syncs'
+
 unit=$(except "$(marked 'large|processes|compat|e2e')" <<<"$all")
 concurrent=$(containing '^[[:space:]]+go [a-zA-Z.]+\(|"sync(/atomic)?"|goleak"|/ds/embed' $unit | except "$(marked norace)")
 
@@ -79,7 +86,7 @@ share_binaries() {
 
 # With TEST_TOOLS=off the result does not depend on the programs that this machine has. The other tiers run the
 # tests that need one.
-unittest() { GOGC=$gc TEST_TOOLS=off cachedtest "${parallel[@]}" -skip "$(tests 'large|compat')" "$@"; }
+unittest() { GOGC=$gc TEST_TOOLS=off cachedtest "${parallel[@]}" -skip "$(tests "large|compat|$serial")" "$@"; }
 
 section_unit() { unittest -count=1 $unit; }
 
@@ -98,7 +105,7 @@ build_s3_server() { make -s --no-print-directory s3-server; }
 
 section_race() {
 	build_s3_server
-	GOGC=$gc racetest -skip "$(tests 'large|compat')" $concurrent
+	GOGC=$gc racetest -skip "$(tests "large|compat|$serial")" $concurrent
 }
 
 race_single_tests() { racetest -run "$(tests race)" $(with_tests race); }
@@ -106,7 +113,7 @@ race_single_tests() { racetest -run "$(tests race)" $(with_tests race); }
 large_tests() {
 	local status=0
 	gotest "${parallel[@]}" -run "$(tests large)" $(with_tests large) || status=1
-	gotest "${parallel[@]}" -skip "$(tests large)" $(marked large | except $doctest) \
+	gotest "${parallel[@]}" -skip "$(tests "large|$serial")" $(marked large | except $doctest) \
 		$(containing 'test/difftest"' $unit | except "$concurrent") || status=1
 	gotest -tags portable ./internal/transport/netpoll || status=1
 	return "$status"
@@ -121,12 +128,22 @@ section_large() {
 
 section_mixed() {
 	share_binaries
-	go run ./chaos/mixed --seed "${SEED:-1}" --duration 30s --backlog 20000
+	nosync go run ./chaos/mixed --seed "${SEED:-1}" --duration 30s --backlog 20000
 }
 
 section_processes() {
 	share_binaries
-	gotest "${parallel[@]}" $(marked processes)
+	gotest "${parallel[@]}" -skip "$(tests "$serial")" $(marked processes)
+}
+
+# Tests that depend on real time, and those whose own filter of syncs nosync would override, one at a time.
+section_serial() {
+	local alone=(-p 1 -parallel 1) timed status=0
+	share_binaries
+	timed=$(with_tests timing || true) # there may be none
+	[ -z "$timed" ] || gotest "${alone[@]}" -run "$(tests timing)" $timed || status=1
+	"${go_test[@]}" -count=1 "${alone[@]}" -run "$(tests syncs)" $(with_tests syncs) || status=1
+	return "$status"
 }
 
 section_campaign() { go run ./internal/test/sim/run -quiet -seeds 2000; }
@@ -134,18 +151,18 @@ section_campaign() { go run ./internal/test/sim/run -quiet -seeds 2000; }
 # The seeds of `make check`. They repeat neither those of the unit tier nor those of the campaign.
 section_seeds() { go run ./internal/test/sim/run -quiet -first 2001 -seeds 300; }
 
-# The planted bugs that a few seeds catch.
+# The planted bugs that a few seeds catch. They test the simulator and not the product, so no tier has them.
 section_planted() {
 	overlay=$(internal/test/planted/overlay.sh)
-	GOGC=$gc gotest -short -overlay "$overlay" -timeout 60m -run TestPlanted ./internal/test/sim ./internal/test/sim/campaign
+	GOGC=$gc gotest -short -overlay "$overlay" -timeout 30m -run TestPlanted ./internal/test/sim ./internal/test/sim/campaign
 }
 
 section_releases() {
 	share_binaries
-	deploy/compat.sh
+	nosync deploy/compat.sh
 }
 
-compat_packages() { racetest "${parallel[@]}" $(marked compat); }
+compat_packages() { racetest "${parallel[@]}" -skip "$(tests "$serial")" $(marked compat); }
 compat_single_tests() { racetest -run "$(tests compat)" $(with_tests compat); }
 
 # Client libraries, job queues, the browser and Prometheus.
@@ -181,8 +198,8 @@ section_containers() { TEST_E2E=1 with_images gotest "${parallel[@]}" $(marked e
 sections=()
 for name in "${@:?name a tier: unit, integration, sim, compat or e2e}"; do
 	case $name in
-	integration) sections+=(doctest race large mixed processes) ;;
-	sim) sections+=(campaign planted) ;;
+	integration) sections+=(doctest race large mixed processes serial) ;;
+	sim) sections+=(campaign) ;;
 	compat) sections+=(releases clients redis) ;;
 	e2e) sections+=(chaos containers) ;;
 	*)

@@ -86,12 +86,16 @@ jobs:
           # Each run of the workflow has its own range of seeds. A failure prints the command that replays it.
           - name: seeds
             command: make sim SEEDS=100000 FIRST=$((100000000 + GITHUB_RUN_NUMBER * 100000))
+          - name: planted bugs
+            command: make planted
           - name: fuzzing
             command: make fuzz FUZZTIME=2m
           - name: govulncheck
             command: make vulncheck
     steps:
       - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # for the patch of the planted bugs
       - uses: actions/setup-go@v6
         with:
           go-version: "1.26"

@@ -14,6 +14,8 @@ git grep -A1 '^//test:' -- '*_test.go' | sed -nE 's,(.*)/[^/]*-func (Test[[:alnu
 git ls-files '*_test.go' '*/doc.go' '*/main.go' deploy/test.sh .ci/run | tar -c -T - | tar -x -C "$FAKES"
 cd "$FAKES"
 mkdir bin
+printf '//test:timing\nfunc TestOfRealTime(t *testing.T) {}\n' >internal/kv/timing_test.go
+echo ./internal/kv TestOfRealTime >>declared
 
 # The fake logs its command line, and fails if that equals $FAIL.
 cat >bin/go <<'FAKE'
@@ -45,12 +47,10 @@ for section in $(sed -nE 's/^section_([a-z0-9_]+)\(.*/\1/p' deploy/test.sh); do
 	command="deploy/test.sh $section"
 	$command >/dev/null
 	cp log "log-$section"
-	if [[ $section != changed && $section != seeds ]]; then # these belong to make check
+	if [[ ! $section =~ ^(changed|seeds|planted)$ ]]; then # make check has the first two
 		grep -qxF "$command" in-tiers || fail "no tier has the section $section"
-		cat log >>all
-	fi
-	if [ "$section" != changed ]; then
 		[ "$(grep -cxF "$command" in-ci)" = 1 ] || fail ".ci/run must run the section $section once"
+		cat log >>all
 	fi
 	while IFS= read -r line; do
 		! FAIL=$line $command >/dev/null 2>&1 </dev/null || fail "ignored failure: $line"
@@ -58,7 +58,7 @@ for section in $(sed -nE 's/^section_([a-z0-9_]+)\(.*/\1/p' deploy/test.sh); do
 	rm log
 done
 ! grep ' go test ' all | grep -v ' -count=1 ' >&2 || fail "a tier accepts cached results"
-list_tested() { grep ' go test ' "$1" | tr ' ' '\n' | grep '^\./' | sort; }
+list_tested() { grep -o ' go test .*' "$1" | tr ' ' '\n' | grep '^\./' | sort; }
 [ "$(list_tested log-changed)" = "$(list_tested log-unit)" ] || fail "make check and make test differ in their packages"
 grep -q ' -count=1 .*\./deploy ' log-changed || fail "make check caches a package that starts programs"
 ! grep -q ' -count=1 .*\./internal/kv ' log-changed || fail "make check does not cache a pure package"
@@ -72,4 +72,8 @@ done <need-tools
 while read -r package name; do
 	grep -qE -e "-run [^ ]*[(|]$name[|)].* $package " all || fail "no tier runs $name of $package: check its directive"
 done <declared
+! grep ' go test ' all | grep -v '/nosync go test ' | grep -v TestFailingSystemCalls >&2 || fail "a tier has real syncs"
+! grep -E '/nosync .* -run [^ ]*TestFailingSystemCalls' all >&2 || fail "a test of syncs runs under nosync"
+grep -qE -e '-p 1 -parallel 1 -run [^ ]*TestOfRealTime' all || fail "a test of real time runs beside others"
+! grep -F ' ./internal/kv ' whole-packages | grep -v TestOfRealTime >&2 || fail "a test of real time runs twice"
 exit $status

@@ -10,6 +10,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/test/difftest"
 	"github.com/distributedstorage/ds/internal/test/require"
+	"github.com/distributedstorage/ds/internal/test/syncfilter"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -38,7 +39,12 @@ func TestLogReaderGone(t *testing.T) {
 var zeroSizeStatfs = "statfs:poke_exit=@arg2=" + strings.Repeat("00", 56)
 
 // TestFailingSystemCalls injects system call failures that occur on some hosts and in some containers.
+//
+//test:syncs
 func TestFailingSystemCalls(t *testing.T) {
+	if syncfilter.IsSkipping() {
+		t.Fatal("strace can't fail a sync under nosync")
+	}
 	strace := difftest.Need(t, "strace", "strace")
 	runScenario(t, func(s *scenario) {
 		s.Router.Kill()

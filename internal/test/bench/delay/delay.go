@@ -11,9 +11,8 @@ import (
 	"os/exec"
 	"runtime"
 	"time"
-	"unsafe"
 
-	"golang.org/x/sys/unix"
+	"github.com/distributedstorage/ds/internal/test/syncfilter"
 )
 
 // Times are the delays. The zero value leaves the disk and the network as they are.
@@ -41,7 +40,7 @@ func (t Times) Apply(use func(*Shim) error) error {
 }
 
 func (t Times) runWithShim(use func(*Shim) error) error {
-	syncs, err := interceptSyncs()
+	syncs, err := syncfilter.Notify()
 	if err != nil {
 		return fmt.Errorf("intercepting syncs with seccomp, which needs Linux 5.19: %w", err)
 	}
@@ -64,27 +63,4 @@ func (s *Shim) Route(upstream string) (addr string, err error) {
 		_, err = fmt.Fscanln(s.replies, &addr)
 	}
 	return addr, err
-}
-
-// interceptSyncs hands the syncs of this thread and of its later children to the returned file. See
-// seccomp_unotify(2).
-func interceptSyncs() (*os.File, error) {
-	filter := []unix.SockFilter{
-		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS}, // the number of the system call
-		{Code: unix.BPF_JMP | unix.BPF_JEQ, K: unix.SYS_FSYNC, Jt: 2},
-		{Code: unix.BPF_JMP | unix.BPF_JEQ, K: unix.SYS_FDATASYNC, Jt: 1},
-		{Code: unix.BPF_RET, K: unix.SECCOMP_RET_ALLOW},
-		{Code: unix.BPF_RET, K: unix.SECCOMP_RET_USER_NOTIF},
-	}
-	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
-		return nil, err
-	}
-	// Without the second flag, a signal would restart a sync's delay.
-	const flags = unix.SECCOMP_FILTER_FLAG_NEW_LISTENER | unix.SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV
-	program := &unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
-	fd, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags, uintptr(unsafe.Pointer(program)))
-	if errno != 0 {
-		return nil, errno
-	}
-	return os.NewFile(fd, "seccomp"), nil
 }

@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 
 var times = Times{Sync: 100 * time.Millisecond, RoundTrip: 100 * time.Millisecond}
 
-//test:large
+//test:syncs
 func TestSyncsAreDelayedOnlyInsideApply(t *testing.T) {
 	sync := func(*Shim) error { return exec.Command(os.Args[0], "sync").Run() }
 	began := time.Now()
@@ -48,7 +48,7 @@ func TestSyncsAreDelayedOnlyInsideApply(t *testing.T) {
 
 // The reply exceeds the socket buffers, and its sender closes the connection at once.
 //
-//test:large
+//test:syncs
 func TestRouteDelaysAndDeliversEverything(t *testing.T) {
 	l, err := net.Listen("tcp4", "127.0.0.1:0")
 	require.NoError(t, err)

@@ -44,7 +44,7 @@ func TestEarlyCorrection(t *testing.T) {
 // read does: late correction (read repair).
 func TestLateCorrection(t *testing.T) {
 	t.Parallel()
-	c := embedtest.New(t, embed.RouterConfig{Sweep: embed.SweepCompare, Deadline: patientDeadline})
+	c := embedtest.New(t, embed.RouterConfig{Sweep: embed.SweepCompare})
 	pairs := write(t, c, "value")
 	lost := pairs[0]
 	c.AwaitConverged()

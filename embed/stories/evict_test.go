@@ -10,8 +10,6 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/distributedstorage/ds/embed"
-	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -20,7 +18,7 @@ import (
 // rejected.
 func TestCacheThatEvicts(t *testing.T) {
 	t.Parallel()
-	c := embedtest.New(t, embed.RouterConfig{Deadline: patientDeadline})
+	c := start(t)
 	db := connect(t, redis.Options{Addr: c.Router().ClientsAddr(), MaxRetries: -1})
 	ctx := testContext(t)
 	const maxMemory = 1 << 20

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 	"go.uber.org/goleak"
@@ -29,10 +28,6 @@ func testContext(t *testing.T) context.Context {
 }
 
 func start(t *testing.T) *embedtest.Cluster { return embedtest.New(t, embed.RouterConfig{}) }
-
-// patientDeadline is for a test that needs commands to wait for every replica. With the default, a slow fsync
-// makes the router go on without one.
-const patientDeadline = 5 * time.Second
 
 var check = require.NoError
 

@@ -46,7 +46,7 @@ func TestThousandBlockedWorkers(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, s.Grow(4))
 		s.requestResize("4")
-		require.NoError(t, testbed.WaitRebalanced(s.ctx, s.client, 0, 2*waitTimeout))
+		require.NoError(t, testbed.WaitRebalanced(s.ctx, s.client, 0, waitTimeout))
 
 		s.serveWorkers(workers)
 		s.awaitBlocked(blockedWorkers)

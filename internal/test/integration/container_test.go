@@ -57,7 +57,7 @@ func (c *container) awaitArchived(key string) {
 		out, err := exec.CommandContext(ctx, c.binaries.Dsctl, "export", c.archive, "--match", key).CombinedOutput()
 		return err == nil && strings.Contains(string(out), `"archived"`), string(out)
 	}
-	require.NoError(c.t, testbed.Until(c.t.Context(), 2*waitTimeout, "the archive has "+key, isArchived))
+	require.NoError(c.t, testbed.Until(c.t.Context(), waitTimeout, "the archive has "+key, isArchived))
 }
 
 func runDsctl(t *testing.T, b testbed.Binaries, args ...string) {

@@ -35,7 +35,7 @@ const (
 func TestEditsSurviveFaultsAndTransfers(t *testing.T) {
 	t.Parallel()
 	archive := filepath.Join(t.TempDir(), "archive")
-	flags := append([]string{"--heartbeat", "100ms", "--sweep-interval", "500ms", "--archive", archive}, patientTimings...)
+	flags := []string{"--heartbeat", "100ms", "--sweep-interval", "500ms", "--archive", archive}
 	s := defineStore(t, testbed.Config{Routers: 3, Flags: flags})
 	require.NoError(t, s.StartInSync(s.ctx))
 	editors := s.createEditors()
@@ -55,7 +55,7 @@ func TestEditsSurviveFaultsAndTransfers(t *testing.T) {
 	runDsctl(t, binaries, "--addr", router, "backup", backup)
 	s.awaitRestorePoint(archive)
 	runDsctl(t, binaries, "export", archive, "--rdb", exported)
-	target := defineStore(t, testbed.Config{Flags: patientTimings})
+	target := defineStore(t, testbed.Config{})
 	require.NoError(t, target.StartInSync(s.ctx))
 	for _, source := range []string{backup, archive, exported} {
 		runDsctl(t, binaries, "--addr", target.Clients(), "restore", source)

@@ -29,7 +29,7 @@ func (s *scenario) resize(to string, inject func()) {
 	moves := s.requestResize(to)
 	require.NoError(s.T, testbed.WaitRebalanced(s.ctx, s.client, moves-moves/10, waitTimeout))
 	inject()
-	require.NoError(s.T, testbed.WaitRebalanced(s.ctx, s.client, 0, 2*waitTimeout))
+	require.NoError(s.T, testbed.WaitRebalanced(s.ctx, s.client, 0, waitTimeout))
 	s.awaitProgress()
 }
 

@@ -139,17 +139,7 @@ func (s *scenario) underLoad(c robustness.Scenario, inject func(s *scenario)) {
 }
 
 // timings are at or below the defaults, to detect failures quickly. No guarantee depends on them.
-//
-// --slow-clean keeps a slow server's recovery well within waitTimeout. The clean time doubles whenever the
-// server is soon slow again, up to 16 times its value. That is 80 s by default, and one late response
-// restarts it.
-var timings = []string{
-	"--deadline", "400ms", "--heartbeat", "100ms", "--away-after", "2s", "--sweep-interval", "500ms",
-	"--slow-clean", "1200ms",
-}
-
-// patientTimings keep slow syncs from marking a server as slow or down. A killed one closes its connection.
-var patientTimings = []string{"--deadline", "10s", "--away-after", "20s"}
+var timings = []string{"--deadline", "400ms", "--heartbeat", "100ms", "--away-after", "2s", "--sweep-interval", "500ms"}
 
 // awaitProgress waits until progressWrites more writes are acknowledged.
 func (s *scenario) awaitProgress() {

@@ -149,7 +149,7 @@ func TestDroppedCopyWasTheIntactOne(t *testing.T) {
 	s.restartServers()
 	_, err := testbed.Resize(s.ctx, s.client, "3 DUPLICATION 0")
 	require.NoError(t, err)
-	require.NoError(t, testbed.WaitRebalanced(s.ctx, s.client, 0, 2*waitTimeout))
+	require.NoError(t, testbed.WaitRebalanced(s.ctx, s.client, 0, waitTimeout))
 	s.awaitLog(s.Router, "server holds a corrupt record")
 	s.restartServers()
 	s.checkColdValues()

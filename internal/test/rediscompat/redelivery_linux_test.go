@@ -74,9 +74,6 @@ func TestRedelivery(t *testing.T) {
 
 func chooseRedeliveryFlags(layout string, fault jobFault) (flags []string) {
 	short := *jobFaultCounts == ""
-	if short { // the guarantee excludes a worker whose own record times out, as it may on a busy machine
-		flags = append(flags, "--deadline", "20s", "--away-after", "1m")
-	}
 	if !*redeliver {
 		return flags
 	}

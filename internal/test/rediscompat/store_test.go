@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -19,7 +18,6 @@ func start(t *testing.T) string {
 	dir := t.TempDir()
 	router := embed.Router(embed.RouterConfig{
 		Data: filepath.Join(dir, "router"), NumberOfServers: 2, Durability: embed.DurabilityNone,
-		Deadline: 20 * time.Second, AwayAfter: time.Minute, // no server times out, however busy the machine is
 		ScriptOperations: 50_000_000, ScriptBytes: 1 << 30, // one scripting test packs 200,000 numbers
 	})
 	require.NoError(t, router.Start())

@@ -81,8 +81,7 @@ func (v sampleVolume) parse(flags ...string) config.Standalone {
 	settings, _, err := program.Parse(flags, io.Discard)
 	require.NoError(v, err)
 	settings.Ops, settings.SecretFile, settings.Memory = "", filepath.Join(v.dir, "secret"), 256<<20
-	settings.Core.TableBudget = 8 << 20                                     // for small memtables, and so a small ballast
-	settings.Core.AwayMillis, settings.Core.DeadlineMillis = 60_000, 30_000 // for a busy machine
+	settings.Core.TableBudget = 8 << 20 // for small memtables, and so a small ballast
 	return settings
 }
 

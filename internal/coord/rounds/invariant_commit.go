@@ -14,8 +14,8 @@ import (
 // rule harms a client only if the router then crashes at the right moment, but an assertion fails every time.
 // No check uses the field that enforces its rule, such as Op.group or Commits.readBy.
 
-// StrictChecks enables the assertions that are too expensive for production. The simulator sets it before any
-// core exists.
+// StrictChecks enables the assertions that are too expensive for production. The simulator and builds with
+// the race detector set it before any core exists.
 var StrictChecks bool
 
 // evidence is what a request's latest run has done. Only assertions read it.

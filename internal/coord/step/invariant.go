@@ -26,7 +26,7 @@ import (
 //     earlier turn of its client.
 //  14. Every change of a key reaches the clients that watch it or wait for it.
 //
-// The expensive checks of 11 to 14 run only in the simulator (rounds.StrictChecks).
+// The expensive checks of 11 to 14 run only in the simulator and in race builds (rounds.StrictChecks).
 
 // InvariantViolated panics with a message that names the violated invariant.
 func InvariantViolated(invariant int, format string, args ...any) {

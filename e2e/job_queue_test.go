@@ -67,6 +67,8 @@ func (q *jobQueue) start(args ...string) (io.Writer, *bufio.Scanner) {
 	ctx, cancel := testbed.WithTimeout(q.t.Context(), 4*waitTimeout) // which also ends a wait for its output
 	cmd := exec.CommandContext(ctx, q.program[0], slices.Concat(q.program[1:], args)...)
 	cmd.Dir, cmd.Stderr = applicationsDir, q.t.Output()
+	// After their default timeouts of 3 and 5 s the libraries send a command again, which can repeat a job.
+	cmd.Env = append(os.Environ(), fmt.Sprint("REPLY_TIMEOUT_SECONDS=", waitTimeout.Seconds()))
 	in, err := cmd.StdinPipe()
 	require.NoError(q.t, err)
 	out, err := cmd.StdoutPipe()

@@ -59,16 +59,24 @@ func TestNothingToSyncNoSync(t *testing.T) {
 // blockedInSync returns a server whose disk blocks in the sync of a write until unblockSyncs is called.
 func blockedInSync(t *testing.T) (*Server, *disk, *peer) {
 	r, s, d := startOnDisk(t)
+	return s, d, r.blockInSync(d)
+}
+
+// blockInSync returns a session whose first write waits for its sync.
+func (r *router) blockInSync(d *disk) *peer {
 	p := r.session()
 	d.blockSyncs()
 	p.send(set(1, ownedKeys[0], "value"))
 	<-d.began
-	return s, d, p
+	return p
 }
 
 // A graceful shutdown sends Goodbye, responds until the router hangs up, and leaves all writes durable.
 func TestGracefulShutdown(t *testing.T) {
-	s, d, p := blockedInSync(t)
+	r, d := newRouter(t), newDisk()
+	r.stopLimits = stopLimits{total: 3 * testTimeout, hangup: testTimeout, drain: testTimeout}
+	s := r.start(d)
+	p := r.blockInSync(d)
 	p.send(set(2, ownedKeys[1], "value"), wire.Frame{Type: wire.Heartbeat, RequestID: 3})
 	p.expectResponse(wire.HeartbeatReply, 3)
 	off := make(chan struct{})

@@ -85,6 +85,8 @@ type router struct {
 	t      testing.TB
 	listen net.Listener
 	secret []byte
+
+	stopLimits stopLimits // of the servers that start runs
 }
 
 func newRouter(t testing.TB) *router {
@@ -94,7 +96,7 @@ func newRouter(t testing.TB) *router {
 
 // start runs a server on store until the test ends.
 func (r *router) start(store replica.Store) *Server {
-	s := New(Config{Server: config.Server{Router: r.listen.Addr().String(), Number: 1}, MinRetryDelay: time.Millisecond, MaxRetryDelay: 2 * time.Millisecond})
+	s := New(Config{Server: config.Server{Router: r.listen.Addr().String(), Number: 1}, MinRetryDelay: time.Millisecond, MaxRetryDelay: 2 * time.Millisecond, stopLimits: r.stopLimits})
 	s.startWithStore(context.Background(), store)
 	r.t.Cleanup(s.TurnOff)
 	return s

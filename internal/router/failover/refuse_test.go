@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -28,11 +29,16 @@ func TestClientsGetErrorWithoutLeader(t *testing.T) {
 	c.Core.AwayMillis = 10 // how long clients wait for a leader
 	s.start(1)
 	for address, encrypt := range map[string]*tls.Config{c.Clients: nil, c.TLSPort: secure} {
-		client := redis.NewClient(&redis.Options{Addr: address, TLSConfig: encrypt, MaxRetries: -1})
-		err := client.Ping(t.Context()).Err()
-		if err == nil || !strings.HasPrefix(err.Error(), "LOADING no router leads") {
-			t.Errorf("%s says %v", address, err)
-		}
+		client := redis.NewClient(&redis.Options{Addr: address, TLSConfig: encrypt, MaxRetries: -1, ReadTimeout: waitTimeout, DialTimeout: waitTimeout})
+		require.Eventually(t, "a reply from "+address, func() bool {
+			began := time.Now()
+			err := client.Ping(t.Context()).Err()
+			isRefusal := err != nil && strings.HasPrefix(err.Error(), "LOADING no router leads")
+			if !isRefusal && time.Since(began) < refuseTimeout { // after that time the router may close the connection
+				t.Fatalf("%s says %v", address, err)
+			}
+			return isRefusal
+		})
 		require.NoError(t, client.Close())
 	}
 }

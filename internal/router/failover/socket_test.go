@@ -15,8 +15,8 @@ func TestUnixSockets(t *testing.T) {
 	s, dir := prepare(t), t.TempDir()
 	for n := range s.cfg {
 		s.cfg[n].Router.UnixSocket, s.cfg[n].Router.ProtectedMode = filepath.Join(dir, fmt.Sprint(n)), true
-		s.start(n)
 	}
+	s.run()
 	lead, follower, _ := s.awaitSteady()
 	for _, n := range []int{lead, follower} {
 		conn, err := net.Dial("unix", s.cfg[n].Router.UnixSocket)

@@ -5,6 +5,7 @@ require 'sidekiq/scheduled'
 $stdout.sync = true
 Redis.silence_deprecations = true
 ENV['REDIS_URL'] = "redis://127.0.0.1:#{ARGV[0]}/4"
+Sidekiq.redis = { network_timeout: Integer(ENV['REPLY_TIMEOUT_SECONDS']) } if ENV['REPLY_TIMEOUT_SECONDS']
 
 if ARGV[1] && !Sidekiq.server?
   require 'sidekiq/cli'

@@ -16,6 +16,9 @@ import (
 
 func main() {
 	db := asynq.RedisClientOpt{Addr: "127.0.0.1:" + os.Args[1], DB: 6}
+	if seconds := os.Getenv("REPLY_TIMEOUT_SECONDS"); seconds != "" {
+		db.ReadTimeout = must(time.ParseDuration(seconds + "s"))
+	}
 	if len(os.Args) > 2 {
 		log.Fatal(work(db, os.Args[2]))
 	}

@@ -19,6 +19,7 @@ var rules = []struct {
 	{"PackageDocs", packageDocs},
 	{"Sizes", sizes},
 	{"Sleeps", sleeps},
+	{"ShortDurations", shortDurations},
 	{"ForeignPlaces", machineSpecificRefs},
 	{"DocumentPaths", documentPaths},
 	{"DocumentLinks", documentLinks},

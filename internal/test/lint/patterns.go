@@ -40,12 +40,8 @@ func sleeps(t *tree) (found []finding) {
 			continue
 		}
 		ast.Inspect(f.ast, func(n ast.Node) bool {
-			sel, ok := n.(*ast.SelectorExpr)
-			if !ok || sel.Sel.Name != "Sleep" {
-				return true
-			}
-			if id, ok := sel.X.(*ast.Ident); ok && id.Name == "time" {
-				found = append(found, t.at(sel.Pos(), "a sleep in a test: wait for a condition or a channel, or drive the clock (testing/synctest)"))
+			if selectedName(n, "time") == "Sleep" {
+				found = append(found, t.at(n.Pos(), "a sleep in a test: wait for a condition or a channel, or drive the clock (testing/synctest)"))
 			}
 			return true
 		})

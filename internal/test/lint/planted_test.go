@@ -75,6 +75,18 @@ var planted = []struct {
 	{"sleep in chaos", sleeps, "chaos/a_test.go", "package x\nimport \"time\"\nfunc f() { time.Sleep(1) }", ""},
 	{"sleep outside tests", sleeps, "internal/x/a.go", "package x\nimport \"time\"\nfunc f() { time.Sleep(1) }", ""},
 
+	{"short timeout", shortDurations, "internal/x/a_test.go", "package x\nfunc TestA() { <-time.After(29 * time.Second) }", "a_test.go:2: x.TestA has a duration below 30s"},
+	{"short constant", shortDurations, "internal/x/a_test.go", "package x\nconst limit = (time.Minute / 4)", "x.limit has a duration"},
+	{"duration with a variable", shortDurations, "internal/x/a_test.go", "package x\nfunc f(n time.Duration) { g(n * time.Millisecond) }", "x.f has a duration"},
+	{"long timeout", shortDurations, "internal/x/a_test.go", "package x\nfunc TestA() { <-time.After(2 * 15_000 * time.Millisecond) }", ""},
+	{"ticker", shortDurations, "internal/x/a_test.go", "package x\nfunc TestA() { <-time.Tick(time.Second) }", ""},
+	{"duration in a bubble", shortDurations, "internal/x/a_test.go", "package x\nfunc TestA() { synctest.Test(t, func() { g(time.Second) }) }", ""},
+	{"test of timing", shortDurations, "internal/x/a_test.go", "package x\n//test:timing\nfunc TestA() { g(time.Second) }", ""},
+	{"marked duration", shortDurations, "internal/x/a_test.go", "package x\nvar parsed = time.Second //lint:duration a value", ""},
+	{"duration mark without reason", shortDurations, "internal/x/a_test.go", "package x\nvar parsed = time.Second //lint:duration \n", "x.parsed has a duration"},
+	{"duration outside tests", shortDurations, "internal/x/a.go", "package x\nconst limit = time.Second", ""},
+	{"needless exemption", shortDurations, olderDurations, "# a comment\nx.TestA\n", "short-durations:2: x.TestA has no short duration"},
+
 	{"machine's path", machineSpecificRefs, "docs/a.md", "see /wor" + "k/main", "one machine"},
 	{"registry", machineSpecificRefs, "Makefile", "GOPROXY=https://pro" + "xy.golang.org", "one machine"},
 	{"registry in go.sum", machineSpecificRefs, "go.sum", "pro" + "xy.golang.org", ""},

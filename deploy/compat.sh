@@ -10,6 +10,7 @@ releases=(
 	0.2.0:2cb01e9eb4ee93bd8685c44e0254323f0bc78720
 	0.3.0:69527199e72b54188370612d032411c74dad9385
 	0.4.0:ebc001dc6bc0fdb8578df786ffdd0b2c3050d71b
+	0.5.0:d8ca8c2ff3c0d66d79baec44b5f096c735bb6fc7
 )
 apidiff=golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 module=github.com/distributedstorage/ds

@@ -3,6 +3,7 @@ package health
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // Jobs counts the pops from the queues of --redeliver. A new leader counts Returned and Dropped from 0.
@@ -12,7 +13,8 @@ type Jobs struct {
 	Dropped    int64 `json:"dropped"` // not returned, because the key had another type
 }
 
-// releasesWithoutRedelivery lists those that report their version, and ignore --redeliver.
+// releasesWithoutRedelivery lists those that report their version, and ignore --redeliver. Their programs
+// report it with the suffix -dev.
 var releasesWithoutRedelivery = []string{"0.3.0", "0.4.0"}
 
 // AddJobs adds the counts to the report, unless redelivery is off and has done nothing.
@@ -26,10 +28,11 @@ func (r *Report) AddJobs(enabled bool, jobs Jobs) {
 // of flags misses those if the setting comes from CONFIG SET.
 func (r *Report) CheckRedelivery() {
 	for _, router := range r.Routers {
-		if r.Jobs != nil && slices.Contains(releasesWithoutRedelivery, router.Version) {
+		release := strings.TrimSuffix(router.Version, "-dev")
+		if r.Jobs != nil && slices.Contains(releasesWithoutRedelivery, release) {
 			r.Add(Problem{
 				Needy, fmt.Sprintf("Router %d cannot redeliver jobs", router.Number),
-				"It runs release " + router.Version + ". While it is the leader, a crash can lose popped jobs. Upgrade it.",
+				"It runs release " + release + ". While it is the leader, a crash can lose popped jobs. Upgrade it.",
 			})
 		}
 	}

@@ -119,6 +119,18 @@ func knowsCollections(t *testing.T) bool {
 	return err == nil
 }
 
+// typesOfLastRelease returns keys of every type that the last release has, other than plain strings.
+func typesOfLastRelease(t *testing.T, prefix string) *sampledata.Set {
+	data := new(sampledata.Set)
+	if knowsCollections(t) {
+		data.Add(sampledata.AllTypes(prefix))
+	}
+	if knowsDocuments(t) {
+		data.Add(sampledata.Documents(prefix))
+	}
+	return data
+}
+
 // exchangeAllTypes writes data of every type, replaces programs, and reads the data. With a release that has
 // only strings, it just replaces the programs.
 func (s *scenario) exchangeAllTypes(prefix string, replace func()) {
@@ -127,7 +139,7 @@ func (s *scenario) exchangeAllTypes(prefix string, replace func()) {
 		replace()
 		return
 	}
-	data := sampledata.AllTypes(prefix)
+	data := typesOfLastRelease(s.T, prefix)
 	data.Write(s, sampleDatabase(s.T, s.Clients()))
 	replace()
 	db := sampleDatabase(s.T, s.Clients())

@@ -16,12 +16,17 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
+// knowsDocuments reports whether the last release is 0.5.0 or later, and so has kv.LevelDocuments.
+func knowsDocuments(t *testing.T) bool {
+	_, err := os.Stat(filepath.Join(lastRelease(t), "internal/kv/format_level.go"))
+	return err == nil
+}
+
 // releaseWithoutDocuments returns the binaries of the last release. It skips the test if that has
 // kv.LevelDocuments.
 func releaseWithoutDocuments(t *testing.T) testbed.Binaries {
 	t.Helper()
-	_, err := os.Stat(filepath.Join(lastRelease(t), "internal/kv/format_level.go"))
-	if err == nil {
+	if knowsDocuments(t) {
 		t.Skip("that release has JSON")
 	}
 	return binariesOf(lastRelease(t))

@@ -32,10 +32,7 @@ func TestBackupsWithTheLastRelease(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := defineStore(t, testbed.Config{Binaries: c.store, Routers: 1})
 			require.NoError(t, s.StartInSync(s.ctx))
-			data := new(sampledata.Set)
-			if knowsCollections(t) {
-				data = sampledata.AllTypes("saved")
-			}
+			data := typesOfLastRelease(t, "saved")
 			data.Write(t, sampleDatabase(t, s.Clients()))
 			sendCommands(t, s.Clients(), "SET key value EXAT 4102444800")
 
@@ -63,7 +60,7 @@ func TestContainerUpgradeAndBack(t *testing.T) {
 	runStage := func(name string, b testbed.Binaries) {
 		c := startContainer(t, b, dir)
 		checkWritten(c.address)
-		data := sampledata.AllTypes(name)
+		data := typesOfLastRelease(t, name)
 		data.Write(t, sampleDatabase(t, c.address))
 		written = append(written, data)
 		c.awaitArchived(name)

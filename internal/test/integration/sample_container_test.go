@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/load"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/sampledata"
 )
@@ -14,7 +15,9 @@ import (
 // Each sample in testdata/containers has the directories data and archive: the volume of a store in one
 // container, and its archive, as a release left them when it was killed. The store has imported the files of
 // a Redis, which are still there, and has changed their keys since. The archive has a base, later changes,
-// and a flush of database 1. Never regenerate a sample: if this test fails, existing data cannot be opened.
+// and a flush of database 1. Since 0.5.0, both have JSON documents and paged strings, and the volume has a
+// popped job that is not confirmed. Never regenerate a sample: if this test fails, existing data cannot be
+// opened.
 func TestSampleOfOneContainer(t *testing.T) {
 	t.Parallel()
 	if *sampleRelease != "" {
@@ -25,22 +28,27 @@ func TestSampleOfOneContainer(t *testing.T) {
 		t.Fatal("there is no sample")
 	}
 	for _, file := range files {
-		t.Run(strings.TrimSuffix(filepath.Base(file), ".tar.xz"), func(t *testing.T) {
+		release := strings.TrimSuffix(filepath.Base(file), ".tar.xz")
+		t.Run(release, func(t *testing.T) {
 			t.Parallel()
-			checkContainerSample(t, file)
+			checkContainerSample(t, release, file)
 		})
 	}
 }
 
-func checkContainerSample(t *testing.T, file string) {
+func checkContainerSample(t *testing.T, release, file string) {
 	dir := t.TempDir()
 	runTar(t, "-xJf", file, "-C", dir)
 	archive := filepath.Join(dir, "archive")
 	runDsctl(t, binaries, "archive", "verify", archive)
-	checkContainerKeys(t, restoreToNewStore(t, binaries, archive))
+	checkContainerKeys(t, release, restoreToNewStore(t, binaries, archive))
 
 	c := startContainer(t, binaries, dir)
-	checkContainerKeys(t, c.address)
+	checkContainerKeys(t, release, c.address)
+	if hasDocuments(release) {
+		checkPagedStrings(t, c.address, "base:paged", "change:paged")
+		checkReturnedJob(t, c.address)
+	}
 	sampledata.LoadedScript().Check(t, sampleDatabase(t, c.address))
 	expectReplies(t, c.address, 0, map[string]string{
 		"ACL DRYRUN app GET app:1": "OK",
@@ -55,7 +63,7 @@ func checkContainerSample(t *testing.T, file string) {
 	runDsctl(t, binaries, "archive", "verify", archive)
 }
 
-func checkContainerKeys(t *testing.T, address string) {
+func checkContainerKeys(t *testing.T, release, address string) {
 	t.Helper()
 	expectReplies(t, address, 0, map[string]string{
 		"MGET kept changed deleted appended": "[redis store <nil> redis]",
@@ -67,6 +75,17 @@ func checkContainerKeys(t *testing.T, address string) {
 	db := sampleDatabase(t, address)
 	sampledata.AllTypes("base").Check(t, db)
 	sampledata.AllTypes("change").Check(t, db)
+	if hasDocuments(release) {
+		checkSampleDocuments(t, address, "base", "change")
+	}
+}
+
+func checkReturnedJob(t *testing.T, address string) {
+	t.Helper()
+	db := load.PatientClient(address, 3)
+	defer db.Close()
+	require.Eventually(t, "the return of the job", func() bool { return db.LLen(t.Context(), "queue").Val() > 1 })
+	expectReplies(t, address, 3, map[string]string{"LRANGE queue 0 -1": "[popped waiting]"})
 }
 
 func writeContainerSample(t *testing.T, file string) {
@@ -77,7 +96,7 @@ func writeContainerSample(t *testing.T, file string) {
 	dir := t.TempDir()
 	writeRedisFiles(t, filepath.Join(dir, "data"))
 	c := startContainer(t, old, dir)
-	sampledata.AllTypes("base").Write(t, sampleDatabase(t, c.address))
+	typesOfLastRelease(t, "base").Write(t, sampleDatabase(t, c.address))
 	runDsctl(t, old, "--addr", c.address, "archive", "stop")
 	require.NoError(t, c.Stop())
 	require.NoError(t, os.RemoveAll(c.archive)) // so that the sample's base has those keys
@@ -85,11 +104,16 @@ func writeContainerSample(t *testing.T, file string) {
 	c = startContainer(t, old, dir)
 	c.awaitArchived("after-the-base")
 	db := sampleDatabase(t, c.address)
-	sampledata.AllTypes("change").Write(t, db)
+	typesOfLastRelease(t, "change").Write(t, db)
 	sampledata.LoadedScript().Write(t, db)
 	sendCommands(t, c.address, "SET changed store", "DEL deleted", "LPOP jobs", "RPUSH jobs d",
 		"CONFIG SET timeout 86400", "ACL SETUSER app on >word ~app:* +@read",
 		"SELECT 1", "SET flushed value", "FLUSHDB")
+	sendCommands(t, c.address, "CONFIG SET redeliver queue redeliver-window 3600000",
+		"SELECT 3", "RPUSH queue popped waiting")
+	worker := load.PatientClient(c.address, 3)
+	defer worker.Close() // after the kill, because a close would confirm the job
+	require.NoError(t, worker.LPop(t.Context(), "queue").Err())
 	c.awaitArchived("after-the-flush")
 	c.Kill()
 	packSample(t, file, dir)

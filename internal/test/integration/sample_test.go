@@ -13,6 +13,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/test/load"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/sampledata"
@@ -28,7 +29,7 @@ const sampleKeys = 200
 
 // The samples in testdata/volumes are the volumes of three routers and four servers, as a release left
 // them: resized, with writes pending for one server, a changed setting and users. Since 0.3.0 they hold every
-// type. Never regenerate a sample: if this test fails, existing stores cannot be opened.
+// type of their release. Never regenerate a sample: if this test fails, existing stores cannot be opened.
 func TestSampleOfThreeRouters(t *testing.T) {
 	t.Parallel()
 	if *sampleRelease != "" {
@@ -53,8 +54,9 @@ func TestSampleOfThreeRouters(t *testing.T) {
 			} else {
 				s.checkSampleTypes()
 			}
-			if !slices.Contains([]string{"0.2.0", "0.3.0", "0.4.0"}, release) {
-				sampledata.Documents("hinted").Check(s, sampleDatabase(t, s.Clients()))
+			if hasDocuments(release) {
+				checkSampleDocuments(t, s.Clients(), "replicated", "hinted")
+				checkPagedStrings(t, s.Clients(), "hinted:paged", "replicated:paged")
 			}
 			if release == "0.3.0" {
 				s.checkOversizedData()
@@ -101,6 +103,33 @@ func (s *scenario) checkSampleTypes() {
 	sampledata.LoadedScript().Check(s, db)
 }
 
+// hasDocuments reports whether the samples of a release have the types of kv.LevelDocuments.
+func hasDocuments(release string) bool {
+	return !slices.Contains([]string{"0.2.0", "0.3.0", "0.4.0"}, release)
+}
+
+func checkSampleDocuments(t *testing.T, address string, prefixes ...string) {
+	t.Helper()
+	db := sampleDatabase(t, address)
+	for _, prefix := range prefixes {
+		sampledata.Documents(prefix).Check(t, db)
+	}
+}
+
+// checkPagedStrings checks that exactly these keys, given in sorted order, are stored as paged strings. Their
+// values do not show that.
+func checkPagedStrings(t *testing.T, address string, want ...string) {
+	t.Helper()
+	var keys []string
+	scan := sampleDatabase(t, address).ScanType(t.Context(), 0, "", 1000, kv.TypePagedString.ScanName()).Iterator()
+	for scan.Next(t.Context()) {
+		keys = append(keys, scan.Val())
+	}
+	require.NoError(t, scan.Err())
+	slices.Sort(keys)
+	require.Equal(t, fmt.Sprint(keys), fmt.Sprint(want))
+}
+
 func startSampleStore(t *testing.T, b testbed.Binaries, dir string) *scenario {
 	t.Helper()
 	// 4 MiB is the default of a router with 128 MiB, and of package embed.
@@ -120,7 +149,7 @@ func writeGroupSample(t *testing.T, file string) {
 	do := func(args ...any) { t.Helper(); require.NoError(t, s.client.Do(s.ctx, args...).Err()) }
 	db := sampleDatabase(t, s.Clients())
 	s.routersCaughtUp()
-	sampledata.AllTypes("replicated").Write(t, db)
+	typesOfLastRelease(t, "replicated").Write(t, db)
 	sampledata.LoadedScript().Write(t, db)
 	if *sampleRelease == "0.3.0" {
 		sampledata.Oversized().Write(t, db)
@@ -137,8 +166,7 @@ func writeGroupSample(t *testing.T, file string) {
 		}
 		do("SET", fmt.Sprint("key-", i), fmt.Sprint("value ", i))
 	}
-	sampledata.AllTypes("hinted").Write(t, db)
-	sampledata.Documents("hinted").Write(t, db)
+	typesOfLastRelease(t, "hinted").Write(t, db)
 	s.routersCaughtUp()
 	s.Close()
 	packSample(t, file, dir)

@@ -31,6 +31,13 @@ func (s *Set) addRead(want any, command ...any) {
 	s.reads = append(s.reads, read{command, fmt.Sprint(want)})
 }
 
+// Add appends the keys of another set, whose names must differ.
+func (s *Set) Add(other *Set) {
+	s.Keys = append(s.Keys, other.Keys...)
+	s.writes = append(s.writes, other.writes...)
+	s.reads = append(s.reads, other.reads...)
+}
+
 // Write stores the data.
 func (s *Set) Write(t testing.TB, db *redis.Client) {
 	t.Helper()

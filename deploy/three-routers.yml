@@ -6,7 +6,7 @@
 #
 # Once COMPOSE_FILE is set, Compose ignores docker-compose.override.yml, where stores of release 0.3.0 have their
 # password. A Compose file cannot test whether that file exists, so the routers look for it.
-# See "Override files" in docs/installation.md.
+# See "Override files" in docs/upgrading.md.
 x-router: &router
   image: ds-router:local
   restart: unless-stopped

@@ -14,7 +14,9 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/sys/build"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // everything turns on the optional parts of the chart.
@@ -152,9 +154,19 @@ func TestChartRejectsBadValues(t *testing.T) {
 	}
 }
 
+// describeSettings returns the full help of the router and the server, which names each variable as $DS_NAME.
+func describeSettings(t *testing.T) string {
+	var help strings.Builder
+	_, _, err := config.ParseRouter([]string{"--help-all"}, "test", &help)
+	require.NoError(t, err)
+	_, _, err = config.ParseServer([]string{"--help-all"}, "test", &help)
+	require.NoError(t, err)
+	return help.String()
+}
+
 // checkPods checks the rules that the chart and the manifest share.
 func checkPods(t *testing.T, all objects) {
-	settings := read(t, "../docs/settings.md")
+	settings := describeSettings(t)
 	for name, pod := range all.listPods() {
 		want := map[string]string{
 			"spec.securityContext.runAsNonRoot": "true", "spec.securityContext.seccompProfile.type": "RuntimeDefault", "spec.enableServiceLinks": "false",
@@ -174,7 +186,7 @@ func checkPods(t *testing.T, all objects) {
 				t.Errorf("%s names %s, which is no headless Service", name, service)
 			}
 			for _, m := range regexp.MustCompile(`name:DS_(\w+)`).FindAllStringSubmatch(pod.text("spec.containers.0.env"), -1) {
-				if !strings.Contains(settings, "`--"+strings.ToLower(strings.ReplaceAll(m[1], "_", "-"))+"`") {
+				if !regexp.MustCompile(`\$DS_` + m[1] + `\b`).MatchString(settings) {
 					t.Errorf("%s: there is no setting DS_%s", name, m[1])
 				}
 			}

@@ -119,7 +119,7 @@ var (
 	jobsInDelivery = newDesc("jobs_in_delivery", "Pops from the queues of --redeliver that are neither confirmed nor returned yet.")
 	jobsReturned   = newDesc("jobs_returned_total", "Unconfirmed pops whose jobs were put back into their queues.")
 	clientBytes    = newDesc("client_request_bytes", "Memory used by requests that await a reply.")
-	replyBytes     = newDesc("client_answer_bytes", "Memory used by replies that clients have not read; --answer-budget limits it.")
+	replyBytes     = newDesc("client_answer_bytes", "Memory used by replies that clients have not read. Near its budget, clients may pipeline fewer commands.")
 	txnBytes       = newDesc("transaction_bytes", "Memory used by running scripts, transactions and multi-key commands; --transaction-budget limits it.")
 	longScripts    = newDesc("long_scripts", "Running scripts that need more than one time slice.")
 	opened         = newDesc("client_connections_total", "Client connections accepted.")

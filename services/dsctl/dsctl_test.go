@@ -295,6 +295,7 @@ func TestHelpVersionAndUsage(t *testing.T) {
 		want   string
 	}{
 		{[]string{"--help"}, exitOK, "Check whether all replicas are in sync"},
+		{[]string{"dev", "--help-all"}, exitOK, "--deadline"},
 		{[]string{"--version"}, exitOK, "dsctl " + build.Release},
 		{[]string{"converged", "--wiat"}, 80, "unknown flag --wiat"},
 		{nil, 80, "expected one of"},

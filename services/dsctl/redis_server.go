@@ -81,7 +81,7 @@ func runRedisServer(args []string) (err error) {
 			"data": findVolume(), "servers": "127.0.0.1:0", "number-of-servers": "1", "duplication": "0", "log": "console",
 		},
 	}
-	if len(args) == 1 && slices.Contains([]string{"-v", "--version", "-h", "--help"}, args[0]) {
+	if len(args) == 1 && slices.Contains([]string{"-v", "--version", "-h", "--help", "--help-all"}, args[0]) {
 		_, _, err := program.Parse([]string{cmp.Or(map[string]string{"-v": "--version"}[args[0]], args[0])}, os.Stdout)
 		return err
 	}

@@ -22,14 +22,28 @@ type Command int
 const (
 	Serve       Command = iota
 	Healthcheck         // query the running process and report its health in the exit status
-	Done                // --help or --version was printed
+	Done                // the help or the version was printed
 )
 
 // commands are the subcommands of both programs. All flags are global, so that healthcheck sees --ops.
 type commands struct {
+	HelpAll     helpAllFlag      `help:"Show the help with all settings, including those that are rarely needed."`
 	Version     kong.VersionFlag `help:"Print the version and exit."`
 	Run         struct{}         `cmd:"" default:"1" help:"Run the service (the default)."`
 	Healthcheck struct{}         `cmd:"" help:"Query the running process on its ops port. Exit status: 0 healthy, 1 unhealthy. Needs no shell."`
+}
+
+// helpAllFlag is like kong's --help, but includes the unlisted settings.
+type helpAllFlag bool
+
+// BeforeReset is the hook that kong calls if the flag is given, before it reads any value.
+func (helpAllFlag) BeforeReset(ctx *kong.Context) error {
+	for _, flag := range ctx.Model.Flags {
+		flag.Hidden = false
+	}
+	err := ctx.PrintUsage(false)
+	ctx.Exit(0)
+	return err
 }
 
 var commandNames = []string{"run", "healthcheck"}
@@ -73,6 +87,9 @@ func (p program) flagStruct() reflect.Value {
 			if text != "" {
 				tag += fmt.Sprintf(" %s:%q", key, text)
 			}
+		}
+		if s.unlisted {
+			tag += ` hidden:""`
 		}
 		fields[i] = reflect.StructField{Name: fmt.Sprint("Flag", i), Type: reflect.TypeFor[string](), Tag: reflect.StructTag(tag)}
 		if s.value.isBool {

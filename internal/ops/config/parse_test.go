@@ -46,6 +46,7 @@ func TestRouterDefaults(t *testing.T) {
 	}
 }
 
+// The unlisted settings have more cases in TestUnlistedSettingsTakeEffect.
 func TestEachSettingIsFlagAndVariable(t *testing.T) {
 	cases := []struct {
 		flag, value string
@@ -65,8 +66,6 @@ func TestEachSettingIsFlagAndVariable(t *testing.T) {
 		{"maxmemory", "1gb", func(r Router) any { return r.Limit.Bytes }, int64(1 << 30)},
 		{"maxmemory", "512m", func(r Router) any { return r.Limit.Bytes }, int64(512e6)},
 		{"maxmemory-policy", "volatile-ttl", func(r Router) any { return r.Limit.Policy.String() }, "volatile-ttl"},
-		{"script-operations", "5000", func(r Router) any { return r.Script.Steps }, int64(5000)},
-		{"script-bytes", "2MiB", func(r Router) any { return r.Script.Bytes }, int64(2 << 20)},
 		{"script-bytes", "3GiB", func(r Router) any { return r.Core.TxnBytes }, int64(3 << 30)},
 		{"transaction-budget", "9MiB", func(r Router) any { return r.Core.TxnBytes }, int64(9 << 20)},
 		{"script-time", "2s", func(r Router) any { return r.Core.ScriptMillis }, int64(2000)},
@@ -74,29 +73,20 @@ func TestEachSettingIsFlagAndVariable(t *testing.T) {
 		{"busy-reply-threshold", "20ms", func(r Router) any { return r.BusyMillis }, int64(20)},
 		{"busy-reply-threshold", "off", func(r Router) any { return r.BusyMillis }, int64(0)},
 		{"max-clients", "12", func(r Router) any { return r.MaxClients }, 12},
-		{"read", "one", func(r Router) any { return r.Core.ReadOne }, true},
 		{"durability", "none", func(r Router) any { return r.Core.Durability }, wire.DurabilityNone},
 		{"sync-interval", "2s", func(r Router) any { return r.Core.SyncMillis }, int64(2000)},
-		{"deadline", "1s", func(r Router) any { return r.Core.DeadlineMillis }, int64(1000)},
-		{"heartbeat", "100ms", func(r Router) any { return r.Core.HeartbeatMillis }, int64(100)},
 		{"away-after", "3s", func(r Router) any { return r.Core.AwayMillis }, int64(3000)},
-		{"slow-after", "5", func(r Router) any { return r.Core.SlowMisses }, 5},
-		{"slow-clean", "20s", func(r Router) any { return r.Core.SlowCleanMillis }, int64(20000)},
-		{"sweep", "compare", func(r Router) any { return r.Core.SweepRepair }, false},
 		{"sweep", "OFF", func(r Router) any { return r.Core.SweepMillis }, int64(0)},
 		{"scrub-interval", "1h", func(r Router) any { return r.Core.ScrubMillis }, int64(3_600_000)},
 		{"scrub-interval", "off", func(r Router) any { return r.Core.ScrubMillis }, int64(0)},
 		{"scrub-rate", "1MiB", func(r Router) any { return r.Core.ScrubRate }, int64(1 << 20)},
-		{"sweep-interval", "1m", func(r Router) any { return r.Core.SweepMillis }, int64(60000)},
 		{"journal-budget", "2MiB", func(r Router) any { return r.Core.JournalBudget }, int64(2 << 20)},
 		{"table-budget", "3MiB", func(r Router) any { return r.Core.TableBudget }, int64(3 << 20)},
 		{"table-budget", "auto", func(r Router) any { return r.Core.TableBudget }, memoryLimit() / 4},
 		{"large-budget", "80MiB", func(r Router) any { return r.Core.LargeBytes }, int64(40 << 20)},
 		{"large-budget", "80MiB", func(r Router) any { return r.RequestBytes }, int64(40 << 20)},
-		{"record-cache", "3MiB", func(r Router) any { return r.Core.HotBytes }, int64(3 << 20)},
 		{"page-cache", "3MiB", func(r Router) any { return r.Core.Trees.CacheBytes }, 3 << 20},
 		{"large-budget", "auto", func(r Router) any { return r.Core.LargeBytes + r.RequestBytes }, memoryLimit() / 4},
-		{"answer-budget", "3MiB", func(r Router) any { return r.ReplyBytes }, int64(3 << 20)},
 		{"answer-budget", "auto", func(r Router) any { return r.ReplyBytes }, min(memoryLimit()/16, 64<<20)},
 		{"buffer-cap", "2GiB", func(r Router) any { return r.Core.BufferCap }, int64(2 << 30)},
 		{"log", "console", func(r Router) any { return r.Logging.Console }, true},

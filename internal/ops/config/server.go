@@ -45,7 +45,7 @@ func (s *Server) rows() []Setting {
 			help: "Required. This server's number, starting at 0. It is recorded in the data directory."},
 		{flag: "zone", placeholder: "NAME",
 			help: "This server's failure domain, such as a rack or an availability zone. Replicas of a key are placed in different zones if there are enough of them."},
-		{flag: "zone-file", placeholder: "FILE",
+		{flag: "zone-file", placeholder: "FILE", unlisted: true,
 			help: "File with the value of --zone."},
 		{flag: "ops", value: checked(&s.Ops, (*validator).listen), initial: ":8400",
 			help: "Address of the HTTP port for /healthz, /readyz and /metrics. /debug/pprof is served on loopback only."},

@@ -18,7 +18,8 @@ var write = flag.Bool("write", false, "regenerate docs/settings.md and the varia
 const generatedHead = `
 ## Common settings
 
-Defaults are in parentheses. The rest of this page is generated from ` + "`--help`" + `.
+Defaults are in parentheses. The rest of this page is generated from ` + "`--help`" + `. Further settings, for tests and
+for [Redis' parameters](redis.md#config-and-info), are only in ` + "`--help-all`" + `.
 `
 
 // commonFlags are the router's settings that most operators need, and tuningFlags those whose defaults suit
@@ -26,8 +27,7 @@ Defaults are in parentheses. The rest of this page is generated from ` + "`--hel
 var (
 	commonFlags = strings.Fields(`clients ops data secret-file routers member number-of-servers duplication
 		requirepass-file sentinel maxmemory maxmemory-policy durability`)
-	tuningFlags = regexp.MustCompile(`^(max|script|slow|scrub|sweep|sync)\b|-(budget|cache|cap)$|` +
-		`^(deadline|heartbeat|away-after|read)$`)
+	tuningFlags = regexp.MustCompile(`^(max|script|scrub|sync)\b|-(budget|cache|cap)$|^away-after$`)
 )
 
 // checkGenerated checks that generate leaves a file of the repository unchanged. With -write it updates the
@@ -55,6 +55,8 @@ func TestPageOfSettings(t *testing.T) {
 func formatSettings() string {
 	router, server := flagLines(new(DefaultRouter()).rows()), flagLines(new(Server).rows())
 	server = slices.DeleteFunc(server, func(line string) bool { return slices.Contains(router, line) })
+	var one Standalone
+	container := flagLines(append(one.redisFileRows(), one.salvageRow()))
 	var common, deployment, tuning string
 	for _, line := range router {
 		switch name, _, _ := strings.Cut(strings.TrimPrefix(line, "- `--"), "`"); {
@@ -68,6 +70,7 @@ func formatSettings() string {
 	}
 	return generatedHead + "\n### Router\n\n" + common +
 		"\n### Server\n\nThe server also has the router's `--log` and `--log-level`.\n\n" + strings.Join(server, "") +
+		"\n### One container\n\nIt has the router's settings, and these.\n\n" + strings.Join(container, "") +
 		"\n## Deployment\n\nThese router settings are for particular setups, and for recovery. " +
 		"The router's `--help` has the details: in Compose, run `/router --help` in its container.\n\n" + deployment +
 		"\n## Tuning\n\nThe defaults of these router settings suit most stores.\n\n" + tuning
@@ -80,9 +83,12 @@ func firstSentence(line string) string {
 	return line
 }
 
-// flagLines returns one Markdown line per flag.
+// flagLines returns one Markdown line per listed flag.
 func flagLines(rows []Setting) (lines []string) {
 	for _, s := range withFlags(rows) {
+		if s.unlisted {
+			continue
+		}
 		initial := pick(s.defaultText() == "", "", " ("+s.defaultText()+")")
 		lines = append(lines, fmt.Sprintf("- `--%s`%s: %s\n", s.flag, initial, s.helpText()))
 	}

@@ -40,8 +40,7 @@ type StandaloneProgram struct {
 // Parse is like ParseRouter.
 func (p StandaloneProgram) Parse(args []string, out io.Writer) (Standalone, Command, error) {
 	s := Standalone{Router: DefaultRouter(), Memory: memoryLimit()}
-	rows := append(withFlags(s.rows()), Setting{flag: "salvage", value: boolean(&s.Salvage),
-		help: "Recover what is readable from a damaged data directory, or from a copy that was made while the store ran. The original files are kept. It changes nothing in a healthy directory."})
+	rows := append(withFlags(s.rows()), s.salvageRow())
 	s.KeepsRedisFiles = p.KeepsRedisFiles
 	if p.KeepsRedisFiles {
 		rows = append(rows, s.redisFileRows()...)
@@ -68,6 +67,11 @@ func (p StandaloneProgram) Parse(args []string, out io.Writer) (Standalone, Comm
 	}
 	command, err := program{p.Name, p.About, p.Version, rows, load, resolve, &s.Summary}.parse(args, out)
 	return s, command, err
+}
+
+func (s *Standalone) salvageRow() Setting {
+	return Setting{flag: "salvage", value: boolean(&s.Salvage),
+		help: "Recover what is readable from a damaged data directory, or from a copy that was made while the store ran. The original files are kept. It changes nothing in a healthy directory."}
 }
 
 func (s *Standalone) loadDirectives(f *validator, list []redisconf.Directive) {

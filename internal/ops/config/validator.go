@@ -46,7 +46,7 @@ func (f *validator) result(program string) error {
 		for _, err := range list {
 			b.WriteString("\n  - " + err.Error())
 		}
-		b.WriteString("\n  see " + program + " --help")
+		b.WriteString("\n  see " + program + " --help, or --help-all for a setting that it omits")
 		return b.String()
 	}
 	return f.all

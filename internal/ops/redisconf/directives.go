@@ -59,7 +59,7 @@ var unneeded = []group{
 		array-slice-size array-sparse-*`},
 	{"the store has no modules", "search-* ts-* bf-* cf-* vset-*"},
 	{"the store has no BACKUP command", "backupdirname backup-sealed-ttl"},
-	{"--answer-budget and --large-budget limit the memory of clients", `client-output-buffer-limit client-query-buffer-limit
+	{"the router's memory budgets limit the memory of clients", `client-output-buffer-limit client-query-buffer-limit
 		maxmemory-clients`},
 	{"the store runs in the foreground, and logs to standard error", `daemonize supervised pidfile logfile syslog-* log-format
 		log-timestamp-format always-show-logo set-proc-title proc-title-template crash-log-enabled crash-memcheck-enabled

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"bytes"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -122,10 +123,15 @@ func checkNoneRemoved(t *testing.T, names *regexp.Regexp, was, is string) {
 	}
 }
 
+// help returns a program's help with all flags. Releases up to 0.5.0 have no --help-all.
 func help(t *testing.T, program string) string {
 	t.Helper()
 	out, err := exec.Command(program, "--help").Output()
 	require.NoError(t, err)
+	if bytes.Contains(out, []byte("--help-all")) {
+		out, err = exec.Command(program, "--help-all").Output()
+		require.NoError(t, err)
+	}
 	return string(out)
 }
 

@@ -36,7 +36,7 @@ type metrics struct {
 
 func newMetrics(servers uint16) *metrics {
 	m := &metrics{
-		steps: counter("steps_total", "Steps of the core; each handles a batch of commands.", nil),
+		steps: counter("steps_total", "Batches of commands, server responses and timers that the router has handled. It rises even without clients, and needs no alert.", nil),
 		syncs: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Namespace: namespace, Name: "journal_sync_seconds", Help: "Duration of journal syncs; concurrent writes share one (group commit).",
 			Buckets: prometheus.ExponentialBuckets(50e-6, 2, 18),

@@ -30,6 +30,9 @@ var (
 	tuningFlags = regexp.MustCompile(`^(max|script|scrub|sync)\b|-(budget|cache|cap)$|^away-after$`)
 )
 
+// explainedFlags matches the lines of the server's and the container's settings that other pages explain.
+var explainedFlags = regexp.MustCompile("^- `--(ops|salvage|tls-links|zone)`")
+
 // checkGenerated checks that generate leaves a file of the repository unchanged. With -write it updates the
 // file.
 func checkGenerated(t *testing.T, name string, generate func(old string) string) {
@@ -57,6 +60,13 @@ func formatSettings() string {
 	server = slices.DeleteFunc(server, func(line string) bool { return slices.Contains(router, line) })
 	var one Standalone
 	container := flagLines(append(one.redisFileRows(), one.salvageRow()))
+	for _, lines := range [][]string{server, container} {
+		for i, line := range lines {
+			if explainedFlags.MatchString(line) {
+				lines[i] = firstSentence(line)
+			}
+		}
+	}
 	var common, deployment, tuning string
 	for _, line := range router {
 		switch name, _, _ := strings.Cut(strings.TrimPrefix(line, "- `--"), "`"); {

@@ -22,13 +22,13 @@ func (r *KeyRange) End() kv.Hash { return (r.Last() + 1).First() }
 
 // Advance moves the range to next, the end of its page. A page ends where the first server stops, and what
 // the others have found beyond that is wasted. So the width follows the progress once a server has stopped
-// early.
+// early, and then grows slowly.
 func (r *KeyRange) Advance(next kv.Hash) {
 	switch {
 	case next != r.End():
 		r.Width, r.dense = max(1, int(next.Partition()-r.From.Partition())), true
 	case r.dense:
-		r.Width = min(2*r.Width, kv.Partitions)
+		r.Width = min(r.Width+r.Width/4+1, kv.Partitions)
 	default:
 		r.Width = kv.Partitions
 	}

@@ -9,9 +9,10 @@
 // a hint (write.go).
 //
 // Multi-key commands, MULTI/EXEC and scripts run as atomic transactions (txn.go), which share their syncs in
-// commit groups (commit_group.go). Records that the core knows need no read (recall.go). Large collections add
-// waits for pages (collections.go). Blocking commands wait outside the key queues (waiters.go), and listings
-// and DS WHY bypass them (query.go). timeout.go handles late responses and waits for the journal.
+// commit groups (commit_group.go). Records that the core knows need no read (recall.go). Large collections
+// add waits for pages (collections.go). Blocking commands wait outside the key queues (waiters.go), and
+// listings and DS WHY bypass them (query.go, key_range.go, range_batch.go). timeout.go handles late responses
+// and waits for the journal.
 //
 // # Decisions
 //

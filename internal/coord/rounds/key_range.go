@@ -17,20 +17,32 @@ import (
 // count (count.go). The servers apply the pattern, and the core merges their pages with their hints. The reply
 // shows the state at the start of the request, when it takes the hints, the flush and the time.
 //
-// It ends where the first server has stopped, or before the first partition that needs a listing of all replicas
-// (query.go). That is also one with suspect versions, which a single replica may lack without a hint.
+// It ends where the first server has stopped, or before the first partition that needs a listing of all
+// replicas (query.go). That is also one with suspect versions, which a single replica may lack without a
+// hint. If such a partition is near the start, the range is blocked, and continues as a batch of those
+// listings (range_batch.go).
 
 // maxRangeBytes is the length at which the reply to a range ends, however many servers have contributed.
 const maxRangeBytes = 1 << 20
 
+// rangeState is the progress of a range. It only increases.
+type rangeState uint8
+
+const (
+	rangeOpen    rangeState = iota // one replica of each partition is being asked
+	rangeBlocked                   // that does not suffice; after its calls it joins Work.BlockedRanges
+	rangeBatched                   // it waits for the listings of its batch
+)
+
 // keyRange is the state of a range.
 type keyRange struct {
+	state   rangeState
 	asked   kv.Hash // the servers list up to this position
 	last    kv.Hash // the reply is complete up to this position
-	blocked bool    // it cannot include the first position
 	flushed kv.Version
 	liveAt  int64
 	pages   []rangePage
+	batch   []partitionPage
 }
 
 // rangePage is a server's response.
@@ -44,7 +56,9 @@ type rangePage struct {
 func (r *Request) endRangeAt(position kv.Hash) {
 	k := &r.Query.keys
 	k.last = min(k.last, position-1)
-	k.blocked = k.blocked || position <= r.Hash
+	if position <= r.Hash {
+		k.state = rangeBlocked
+	}
 }
 
 // startRange begins a range. The writes that belong to a flush have no hints before its journal batch.
@@ -54,7 +68,9 @@ func (c *Queries) startRange(r *Request) {
 	q.gen = c.gen
 	q.keys = keyRange{last: (r.Partition + 1).First() - 1, flushed: flush.Version, liveAt: c.liveAt(r)}
 	routerMatches := len(r.Arg) > wire.MaxPattern // a range has too many keys to match in one step
-	q.keys.blocked = flush.Seq > c.Journal.Synced || routerMatches
+	if flush.Seq > c.Journal.Synced || routerMatches {
+		q.keys.state = rangeBlocked
+	}
 	byServer := c.assignRange(r)
 	q.keys.asked = q.keys.last
 	for i := range byServer {
@@ -74,10 +90,16 @@ func (c *Queries) startRange(r *Request) {
 func (c *Queries) assignRange(r *Request) []reqtable.PartitionSet {
 	q := r.Query
 	byServer := make([]reqtable.PartitionSet, len(c.Peers.Servers))
-	for p := r.Hash.Partition(); p <= r.Partition && !q.keys.blocked; p++ {
+	for p := r.Hash.Partition(); p <= r.Partition && q.keys.state == rangeOpen; p++ {
 		s, copy := c.chooseReplica(r, p)
+		needsAllReplicas := s == nil || c.History.Suspect.Any(p)
+		if needsAllReplicas && p-r.Hash.Partition() < maxBatchPartitions {
+			// With a server down, every page would otherwise end after a partition or two.
+			q.keys.state = rangeBlocked
+			return nil
+		}
 		full := int64(len(q.list.Entries)) >= c.Config.ListPageKeys
-		if s == nil || full || c.History.Suspect.Any(p) {
+		if needsAllReplicas || full {
 			r.endRangeAt(p.First())
 			break
 		}
@@ -123,9 +145,9 @@ func (c *Queries) dropRangeCall(r *Request, t *peers.Call) {
 // finishRange builds the reply from the live keys. It never separates equal hashes.
 func (c *Queries) finishRange(r *Request) {
 	q, k := r.Query, &r.Query.keys
-	if k.blocked {
-		r.Reply, q.waitSeq = command.Reply{Kind: command.Nil}, 0
-		c.finish(r)
+	if k.state == rangeBlocked {
+		q.list, q.waitSeq = listmerge.Listing{}, 0
+		c.Work.BlockedRanges.Push(r)
 		return
 	}
 	size, pages := 0, [][]byte{q.list.EncodeEntries()}

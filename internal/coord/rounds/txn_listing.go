@@ -19,10 +19,9 @@ type listing struct {
 	t  *Txn
 	db kv.DB
 
-	pages     []*listedPage
-	bytes     int64            // of pages
-	ahead     command.KeyRange // what follows the latest page
-	readAhead int              // partitions that the next call of loadPartitions requests
+	pages []*listedPage
+	bytes int64            // of pages
+	ahead command.KeyRange // what follows the latest page
 
 	own     map[kv.Partition][]*LockedKey // the transaction's keys in the database
 	indexed int                           // the prefix of Txn.Keys that own covers
@@ -49,13 +48,11 @@ type listedPage struct {
 }
 
 const (
-	listedKeyBytes = 128     // memory of a listedKey without its name
-	listedKeyWork  = 4       // in the unit of tree.Reader.Charge
-	omittedKeyWork = 2       // on a server, so that a lookahead knows the cost of repeating the run
-	maxReadAhead   = 128     // partitions
-	readAheadBytes = 1 << 20 // size of a load from which the read-ahead stops growing
-	listingShare   = 16      // the cache is emptied above this fraction of the budget
-	maxListedPages = 256     // and at this number of pages
+	listedKeyBytes = 128 // memory of a listedKey without its name
+	listedKeyWork  = 4   // in the unit of tree.Reader.Charge
+	omittedKeyWork = 2   // on a server, so that a lookahead knows the cost of repeating the run
+	listingShare   = 16  // the cache is emptied above this fraction of the budget
+	maxListedPages = 256 // and at this number of pages
 )
 
 // openListing returns the view of a database. It may abort the run.
@@ -68,7 +65,7 @@ func (c *Txns) openListing(t *Txn, db kv.DB) *listing {
 	}
 	c.Stats.Listings++
 	c.reads.History.ObserveExpired(&c.Work.Ops.Get(t.Lead).Write, t.Env.Now) // it may omit expired keys
-	l := &listing{c: c, t: t, db: db, readAhead: 1, own: map[kv.Partition][]*LockedKey{}}
+	l := &listing{c: c, t: t, db: db, own: map[kv.Partition][]*LockedKey{}}
 	t.long.listings = append(t.long.listings, l)
 	return l
 }
@@ -187,63 +184,26 @@ func (l *listing) load(r command.KeyRange) *listedPage {
 	l.ahead.Width, l.ahead.Pattern = max(l.ahead.Width, r.Width), r.Pattern
 	l.ahead.Keys = min(max(4*l.ahead.Keys, r.Keys), int(l.c.Config.ListPageKeys))
 	page := l.loadRange()
-	if page == nil {
-		page = l.loadPartitions(r.From)
-	}
 	l.pages = append(l.pages, page)
 	return page
 }
 
-// loadRange reads the first keys of l.ahead. It returns nil if that needs loadPartitions.
+// loadRange reads the first keys of l.ahead.
 func (l *listing) loadRange() *listedPage {
 	query := step.Input{Op: step.OpListRange, DB: l.db, Args: command.Args{M: l.t.Env.Now}}
 	query.SetRange(&l.ahead)
 	reply := l.t.long.run.Query([]step.Input{query})[0]
-	if reply.Kind != step.ReplyList {
-		return nil
-	}
 	l.t.charge(omittedKeyWork * int(reply.Misses))
 	page := &listedPage{from: l.ahead.From, next: kv.Hash(reply.N), pattern: string(l.ahead.Pattern), omitted: reply.Misses}
 	l.ahead.Advance(page.next)
 	l.reserve(int64(len(page.pattern)))
-	page.keys = l.appendKeys(nil, reply.Bytes)
+	page.keys = l.decodeKeys(reply.Bytes)
 	return page
 }
 
-// loadPartitions reads the rest of a partition from all its replicas, and the next partitions too.
-func (l *listing) loadPartitions(from kv.Hash) *listedPage {
-	first, empty := from.Partition(), l.c.Config.KnownEmpty
-	byPartition := make([][]listedKey, min(l.readAhead, int(kv.Partitions-first)))
-	end := first + kv.Partition(len(byPartition))
-	var queries []step.Input
-	for p := first; p < end; p++ {
-		if empty == nil || !empty(l.db, p) {
-			args := command.Args{N: l.c.Config.ListPageKeys, M: l.t.Env.Now}
-			queries = append(queries, step.Input{Op: step.OpList, DB: l.db, Partition: p, Hash: from, Args: args})
-		}
-	}
-	before := l.bytes
-	for len(queries) > 0 {
-		var unfinished []step.Input
-		for i, reply := range l.t.long.run.Query(queries) {
-			q := queries[i]
-			byPartition[q.Partition-first] = l.appendKeys(byPartition[q.Partition-first], reply.Bytes)
-			q.Hash = kv.Hash(reply.N)
-			if q.Hash != 0 && q.Hash.Partition() == q.Partition {
-				unfinished = append(unfinished, q)
-			}
-		}
-		queries = unfinished
-	}
-	if l.bytes-before < readAheadBytes {
-		l.readAhead = min(2*l.readAhead, maxReadAhead)
-	}
-	return &listedPage{from: from, next: end.First(), keys: slices.Concat(byPartition...)}
-}
-
-// appendKeys appends the live keys of a reply. A router crash may have left a record on one replica only. Such a
-// key is read, so that late correction keeps what the run has seen from being undone.
-func (l *listing) appendKeys(keys []listedKey, entries []byte) []listedKey {
+// decodeKeys returns the live keys of a reply. A router crash may have left a record on one replica only.
+// Such a key is read, so that late correction keeps what the run has seen from being undone.
+func (l *listing) decodeKeys(entries []byte) (keys []listedKey) {
 	size := int64(len(entries))
 	var e wire.Entry
 	var reads []step.Input

@@ -115,8 +115,11 @@ func (c *Admission) mustWait(r *rounds.Request) bool {
 			return c.blocked.Has(h.Hash.Partition()) || c.TxnPartitions.Has(h.Hash.Partition())
 		})
 	}
-	return c.blocked.Has(r.Partition) || c.TxnPartitions.Has(r.Partition)
+	return c.Delays(r.Partition)
 }
+
+// Delays reports whether a new request for a partition would wait.
+func (c *Admission) Delays(p kv.Partition) bool { return c.blocked.Has(p) || c.TxnPartitions.Has(p) }
 
 // blockReason returns the reason why no request may be served yet, or fault.OK.
 func (c *Admission) blockReason() fault.Kind {

@@ -9,6 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/frontend/topology"
 	"github.com/distributedstorage/ds/internal/kv/hashslot"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // clusterHandler implements CLUSTER. The leader is the master of all slots, and the followers are its
@@ -158,7 +159,7 @@ func (h *clusterHandler) countKeysInSlot(c *call) {
 		c.fail("ERR Invalid slot")
 	default:
 		l := newListing(listCount, c.client.limits)
-		l.selects = func(key []byte) bool { return hashslot.Of(key) == int(slot) }
+		l.selects = func(e *wire.Entry) bool { return hashslot.Of(e.Key) == int(slot) }
 		c.startMultiRound(l)
 	}
 }
@@ -172,7 +173,7 @@ func (h *clusterHandler) getKeysInSlot(c *call) {
 		c.fail("ERR Invalid slot or number of keys")
 	default:
 		l := newListing(listKeys, c.client.limits)
-		l.selects = func(key []byte) bool { return l.n < count && hashslot.Of(key) == int(slot) }
+		l.selects = func(e *wire.Entry) bool { return l.n < count && hashslot.Of(e.Key) == int(slot) }
 		c.startMultiRound(l)
 	}
 }

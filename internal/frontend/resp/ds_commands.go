@@ -31,7 +31,9 @@ func (h *dsHandler) salvage(c *call) { c.submit(step.OpCommand, c.argv[2]).Cmd =
 // converged covers all acknowledged writes, so it waits for those that are on their way to the servers.
 func (h *dsHandler) converged(c *call) { c.submit(step.OpConverged, nil).N = 1 }
 
-func (h *dsHandler) keys(c *call) { c.startMultiRound(newListing(listVisible, c.client.limits)) }
+func (h *dsHandler) keys(c *call) {
+	c.startMultiRound(&visibleKeys{keyListing: *newListing(listKeys, c.client.limits)})
+}
 
 // renderStatus returns the render function of a command whose response is an encoded T.
 func renderStatus[T any](decode func([]byte) (T, error), appendT func(b []byte, v *T, resp3 bool) []byte) renderFunc {

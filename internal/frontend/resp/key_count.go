@@ -5,45 +5,49 @@ import (
 
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // keyCount is the multiRoundCommand of DBSIZE. It has the servers count the remaining partitions for as long
 // as that makes progress, and then lists those that are left.
 type keyCount struct {
-	keyListing      // its partitions are those that are not counted yet
-	listing    bool // counting has ended
+	keyListing
+	left    []byte // the set of partitions that are not counted
+	listing bool   // counting has ended
 }
 
 // These are encoded partition sets: see wire.AppendPartitions.
 var allPartitions, noPartitions = bytes.Repeat([]byte{0xff}, kv.Partitions/8), make([]byte, kv.Partitions/8)
 
-func (c *keyCount) runnable() bool {
-	return (c.listing || c.inFlight == 0) && c.keyListing.runnable()
+func newKeyCount(limits *Limits) *keyCount {
+	c := &keyCount{keyListing: *newListing(listCount, limits), left: allPartitions}
+	c.selects = func(e *wire.Entry) bool { return wire.HasPartition(c.left, kv.HashKey(e.DB, e.Key).Partition()) }
+	return c
 }
 
 func (c *keyCount) sendRequests(w *requestWriter) {
-	switch {
-	case c.listing:
+	if c.listing {
 		c.keyListing.sendRequests(w)
-	case c.runnable():
-		w.add(0, step.OpCount, nil).Value = c.partitions
-		c.inFlight++
+	} else if c.runnable() {
+		w.add(0, step.OpCount, nil).Value = c.left
+		c.state = listingWaits
 	}
 }
 
-func (c *keyCount) handleResponse(r *step.Reply, part int, body []byte) bool {
-	if r.Code != step.ReplyCount {
-		done := c.keyListing.handleResponse(r, part, body)
-		c.listing = c.listing && c.responded // a restart counts again
-		return done
+func (c *keyCount) handleResponse(r *step.Reply, _ int, body []byte) bool {
+	if r.Code == step.ReplyCount {
+		c.recordDatabase(r)
+		c.n += r.N
+		c.state, c.listing, c.left = listingReady, bytes.Equal(body, c.left), bytes.Clone(body)
+	} else {
+		c.handlePage(r, body)
 	}
-	c.inFlight--
-	if c.recordDatabase(r); c.restartIfMixed() {
-		return false
+	if c.mixed {
+		c.restart()
+		c.listing, c.left = false, allPartitions
 	}
-	c.n += r.N
-	c.byPartition = true
-	c.listing, c.partitions = bytes.Equal(body, c.partitions), bytes.Clone(body)
-	c.skipPartitions()
+	for c.runnable() && !wire.HasPartition(c.left, c.span.From.Partition()) {
+		c.continueAt((c.span.From.Partition() + 1).First())
+	}
 	return !c.runnable()
 }

@@ -2,7 +2,6 @@ package resp
 
 import (
 	"bytes"
-	"slices"
 
 	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
@@ -54,16 +53,13 @@ func (s *keySnapshot) sendRequests(w *requestWriter) {
 	}
 }
 
-func (s *keySnapshot) handleResponse(r *step.Reply, part int, body []byte) bool {
+func (s *keySnapshot) handleResponse(r *step.Reply, _ int, body []byte) bool {
 	if s.phase == awaitsChanges {
 		return s.handleChanges(r, body)
 	}
-	s.handlePage(r, part, body)
-	s.pageBytes += len(body)
-	if !s.byPartition {
-		s.pageBytes += rangeBytes
-	}
-	if s.inFlight == 0 && !s.runnable() {
+	s.handlePage(r, body)
+	s.pageBytes += len(body) + rangeBytes
+	if !s.runnable() {
 		s.phase, s.request = needsChanges, step.ChangesEnd
 		if s.keyListing.runnable() {
 			s.request = step.ChangesContinue
@@ -80,9 +76,9 @@ func (s *keySnapshot) handleChanges(r *step.Reply, body []byte) bool {
 		s.recordDatabase(r)
 		s.mergeChanges(r, body)
 	}
-	restarted := s.restartIfMixed()
 	switch {
-	case restarted:
+	case s.mixed:
+		s.restart()
 		s.phase, s.request = needsChanges, step.ChangesBegin
 	case s.request == step.ChangesEnd:
 		return true
@@ -119,8 +115,7 @@ func (s *keySnapshot) mergeChanges(r *step.Reply, entries []byte) {
 
 // hasPassed reports whether the page for a position has been read.
 func (s *keySnapshot) hasPassed(position kv.Hash) bool {
-	remains := func(from kv.Hash) bool { return from.Partition() == position.Partition() && from <= position }
-	return int(position.Partition()) < s.next && !slices.ContainsFunc(s.continuations, remains)
+	return s.state == listingEnded || position < s.span.From
 }
 
 // removeOutdated removes the keys that have changed, or have expired by now.

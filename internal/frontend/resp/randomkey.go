@@ -34,7 +34,7 @@ func (c *randomKeyScan) handleResponse(r *step.Reply, part int, body []byte) boo
 	if c.found >= c.count || c.fault != fault.OK || c.wrapped {
 		return true
 	}
-	c.span.From, c.last, c.width = 0, 0, 0
+	c.span.From, c.last = 0, 0
 	c.ready, c.wrapped = true, true
 	return false
 }

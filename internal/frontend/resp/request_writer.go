@@ -3,7 +3,6 @@ package resp
 import (
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // requestWriter builds a session's requests to the core and tracks the work in flight.
@@ -30,14 +29,6 @@ func (w *requestWriter) add(part int, op step.Op, key []byte) *step.Input {
 
 func (w *requestWriter) tag(part int) uint64 { return w.seq<<partBits | uint64(part) }
 
-// listKeys requests up to n keys of one partition, starting at the hash from. The partition is the
-// request's part number.
-func (w *requestWriter) listKeys(from kv.Hash, n int) {
-	p := from.Partition()
-	in := w.add(int(p), step.OpList, nil)
-	in.Partition, in.Hash, in.N = p, from, int64(n)
-}
-
 // listRange requests the first keys of a range.
 func (w *requestWriter) listRange(r *command.KeyRange) { w.add(0, step.OpListRange, nil).SetRange(r) }
 
@@ -48,8 +39,8 @@ func (w *requestWriter) takeBatch() []step.Input {
 	return batch
 }
 
-// multiRoundCommand is a command that sends its requests in rounds, such as KEYS or SCAN, which fan
-// out over the partitions. No other command of the session runs at the same time.
+// multiRoundCommand is a command that sends its requests in rounds, such as KEYS or SCAN, which page
+// through a database. No other command of the session runs at the same time.
 type multiRoundCommand interface {
 	// sendRequests adds the requests that can be sent now.
 	sendRequests(w *requestWriter)

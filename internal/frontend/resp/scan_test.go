@@ -36,7 +36,6 @@ func TestScanSeesEveryKeyOnce(t *testing.T) {
 		for _, count := range []string{"1", "2", "10", "1000", "100000"} {
 			r := newRig(nil)
 			r.core.ShortPages = n == 500
-			r.core.Suspect = map[kv.Partition]bool{300: n == 5000, 0: n == 30}
 			r.call("SELECT", "3")
 			for i := range n {
 				r.call("SET", fmt.Sprint("key:", i), "v")
@@ -109,15 +108,19 @@ func TestListingsOfFewKeysTakeFewRequests(t *testing.T) {
 	}
 }
 
-func TestKeysContinuesByPartitionAfterARange(t *testing.T) {
+func TestVisibleKeysContinueAfterAnUnavailablePartition(t *testing.T) {
 	r := newRig(nil)
+	var keys [kv.Partitions]int
 	for i := range 3000 {
 		r.call("SET", strconv.Itoa(i), "v")
+		keys[hashPartition(strconv.Itoa(i))]++
 	}
-	for _, p := range []kv.Partition{0, 500, kv.Partitions - 1} {
-		r.core.Suspect = map[kv.Partition]bool{p: true}
-		count, _, _ := strings.Cut(r.call("KEYS", "*"), "\r\n")
-		expect(t, count, "*3000")
+	for i, p := range []kv.Partition{0, 500, kv.Partitions - 1} {
+		r.core.Down, r.core.ShortPages = map[kv.Partition]bool{p: true}, i == 0
+		out := oneLine(r.call("DS", "KEYS"))
+		if !strings.HasPrefix(out, fmt.Sprintf("*4 $4 keys *%d $", 3000-keys[p])) || !strings.HasSuffix(out, " complete :0") {
+			t.Errorf("without partition %d, DS KEYS replies %.20q … %q", p, out, out[len(out)-20:])
+		}
 	}
 }
 
@@ -125,7 +128,7 @@ func TestKeysAndCountsPageThroughPartitions(t *testing.T) {
 	r := newRig(nil)
 	// One partition gets more keys than one page holds.
 	n := 0
-	for i := 0; n < 3*keysPerPage; i++ {
+	for i := 0; n < keysPerRange+100; i++ {
 		if k := strconv.Itoa(i); hashPartition(k) == 5 {
 			r.call("SET", k, "v")
 			n++
@@ -151,13 +154,15 @@ func TestReplyOverTheLimitIsAnError(t *testing.T) {
 	expect(t, r.call("PING"), "+PONG\r\n")
 }
 
-func TestDBSizeListsOnlyUncountedPartitions(t *testing.T) {
+// A page may include counted partitions, whose keys must not count twice.
+func TestDBSizeListsOnlyFromUncountedPartitions(t *testing.T) {
 	r := newRig(nil)
 	r.call("MSET", "a", "1", "b", "2", "c", "3")
-	for lists, hinted := range []map[kv.Partition]bool{nil, {hashPartition("a"): true}, {hashPartition("b"): true, 1023: true}} {
+	for _, hinted := range []map[kv.Partition]bool{nil, {0: true}, {hashPartition("a"): true}, {hashPartition("b"): true, 1023: true}} {
 		r.core.Lists, r.core.Hinted = 0, hinted
-		if expect(t, r.call("DBSIZE"), ":3\r\n"); r.core.Lists != lists {
-			t.Errorf("%d partitions were listed, want %d", r.core.Lists, lists)
+		expect(t, r.call("DBSIZE"), ":3\r\n")
+		if want := min(len(hinted), 1); r.core.Lists != want {
+			t.Errorf("%d ranges were listed, want %d", r.core.Lists, want)
 		}
 	}
 }

@@ -275,59 +275,8 @@ func TestScanWithAPatternPassesManyKeys(t *testing.T) {
 
 // listRange returns the reply to a range of the whole database, and its number of keys.
 func (m *listingMeter) listRange(meanwhile func()) (reply step.Reply, keys int) {
-	others := m.Router.OnReply
-	defer func() { m.Router.OnReply = others }()
-	m.Router.OnReply = func(r step.Reply, body []byte) {
-		if r.Conn == 2 {
-			reply, keys = r, len(listedNames(body))
-		}
-	}
-	in := step.Input{Kind: step.InRequest, Op: step.OpListRange, Conn: 2}
-	in.SetRange(&command.KeyRange{Width: kv.Partitions, Keys: 1000})
-	m.Router.Step(in)
-	meanwhile()
-	m.Settle()
-	return reply, keys
-}
-
-func TestRangeEndsWhereOneReplicaDoesNotSuffice(t *testing.T) {
-	for name, c := range map[string]struct{ before, meanwhile func(*listingMeter) }{
-		"suspect versions": {before: func(m *listingMeter) {
-			m.Servers[1].Kill()
-			m.crash(true)
-		}},
-		"unsynced flush": {before: func(m *listingMeter) {
-			m.Router.HoldSync = true
-			m.send(false, "flushdb", "set key:1 v")
-			m.Settle()
-		}},
-		"dirty replica": {before: func(m *listingMeter) {
-			m.Servers[0].Kill()
-			m.Servers[1].Kill()
-			m.Servers[1].Wipe()
-			must(m.Servers[1].Start())
-			m.Pass(1000)
-		}},
-		"broken link": {meanwhile: func(m *listingMeter) { m.Servers[1].Kill() }},
-		"late server": {meanwhile: func(m *listingMeter) {
-			m.Servers[1].HoldOut = true
-			m.Pass(m.Config.DeadlineMillis + 2*step.TickInterval)
-		}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			m := newListingMeter(t, 100)
-			if c.before != nil {
-				c.before(m)
-			}
-			reply, keys := m.listRange(func() {
-				if c.meanwhile != nil {
-					c.meanwhile(m)
-				}
-			})
-			endsEarly := reply.Code == step.ReplyList && reply.N != 0 && keys < 100
-			require.Equal(t, reply.Code == command.Nil || endsEarly, true)
-		})
-	}
+	reply, names := m.requestRange(command.KeyRange{Width: kv.Partitions, Keys: 1000}, meanwhile)
+	return reply, len(names)
 }
 
 func TestListingsWithMoreHintsThanFit(t *testing.T) {

@@ -55,13 +55,19 @@ func (w *serialTrial) continueListings() {
 	}
 }
 
-// sendParts sends the requests that are ready. It serves those for partitions without keys itself.
+// sendParts sends the requests that are ready. After the first page, it skips the partitions without keys
+// itself, because a blocked range would list them all.
 func (w *serialTrial) sendParts(l *serialListing) {
 	for again := true; again && l.call.outcome == callPending; {
 		again = false
 		for _, in := range l.keys.takeRequests() {
-			if in.Op == step.OpList && !slices.Contains(w.partitions, in.Partition) {
-				l.keys.complete(&step.Reply{Code: step.ReplyList, Tag: in.Tag, StoredDB: w.StoredDB(0)}, nil)
+			at, hasKeys := slices.BinarySearch(w.partitions, in.Hash.Partition())
+			if in.Op == step.OpListRange && in.Hash != 0 && !hasKeys {
+				empty := step.Reply{Code: step.ReplyList, Tag: in.Tag, StoredDB: w.StoredDB(0)}
+				if at < len(w.partitions) {
+					empty.N = int64(w.partitions[at].First())
+				}
+				l.keys.complete(&empty, nil)
 				again = true
 				continue
 			}

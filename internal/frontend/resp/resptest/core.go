@@ -26,8 +26,6 @@ type Core struct {
 	Down map[kv.Partition]bool
 	// Hinted holds the partitions that OpCount does not count.
 	Hinted map[kv.Partition]bool
-	// Suspect holds the partitions at which an OpListRange ends, like those in Down.
-	Suspect map[kv.Partition]bool
 	// Lists counts the OpList and OpListRange requests.
 	Lists int
 	// ShortPages ends each of their pages after one key, as the core may if keys are long or deleted.
@@ -331,12 +329,12 @@ func (c *Core) listKeys(pl dbPartition, in *step.Input, r *step.Reply) {
 // listRange returns at most in.N keys of each partition, and ends after the partition that reaches a page's size.
 func (c *Core) listRange(in *step.Input, r *step.Reply) {
 	const entryBytes = 40
-	r.Code = command.Nil
+	r.Code, r.Fault = step.ReplyFault, fault.NoServer
 	for p := in.Hash.Partition(); p <= in.Partition && len(c.body) < int(in.N)*entryBytes; p++ {
-		if !c.inScript && (c.Down[p] || c.Suspect[p]) {
+		if !c.inScript && c.Down[p] {
 			return
 		}
-		r.Code, r.N = step.ReplyList, 0
+		r.Code, r.Fault, r.N = step.ReplyList, fault.OK, 0
 		if pl := (dbPartition{in.DB, p}); len(c.partitions[pl]) > 0 {
 			c.listKeys(pl, in, r)
 		}

@@ -16,12 +16,21 @@ import (
 // The workload and checks for key listings (KEYS, SCAN) and counts (DBSIZE), and for batches of calls.
 
 // One run in colocatedOneIn has all keys of a database in one partition, so that a listing returns several.
-const colocatedOneIn = 6
+// As many have them in nearbyPartitions consecutive ones, so that the batch of a blocked range does.
+const (
+	colocatedOneIn   = 6
+	nearbyPartitions = 3
+)
 
-// drawColocation renames the keys in some runs, so that they hash to one partition per database.
+// drawColocation renames the keys in some runs, so that they hash to one or a few partitions per database.
 func (p *Params) drawColocation() {
-	rng := p.stream(0x11)
-	if rng.IntN(colocatedOneIn) > 0 {
+	var width kv.Partition
+	switch p.stream(0x11).IntN(colocatedOneIn) {
+	case 0:
+		width = 1
+	case 1:
+		width = nearbyPartitions
+	default:
 		return
 	}
 	at := map[kv.DB]kv.Partition{}
@@ -33,14 +42,15 @@ func (p *Params) drawColocation() {
 			continue
 		}
 		name := bytes.Clone(k.Name)
-		for n := 0; k.partition() != part; n++ {
+		for n := 0; k.partition()/width != part/width; n++ {
 			k.Name = fmt.Appendf(k.Name[:0], "%s.%d", name, n)
 		}
 	}
 }
 
 // drawList generates a listing of a key's partition, from its start or from a cursor, as KEYS and SCAN do.
-// A third of them are counts instead, and a third are ranges, which may include earlier and later partitions.
+// A third of them are counts instead, and a third are ranges, which may include later partitions. A range
+// starts in its key's partition, because only that one can make it fail.
 func (d *stepGenerator) drawList(k *Key, in *step.Input) {
 	in.Op, in.Partition, in.N = step.OpList, k.partition(), pick[int64](d.rng, 1, 2, 1000)
 	in.Hash = pick(d.rng, 0, 0, k.hash(), k.hash()+1)
@@ -48,12 +58,9 @@ func (d *stepGenerator) drawList(k *Key, in *step.Input) {
 	case 0:
 		in.Op = step.OpCount
 	case 1:
-		in.Op = step.OpListRange
-		if d.calls%2 == 0 {
+		in.Op, in.Hash = step.OpListRange, max(in.Hash, k.partition().First())
+		if d.calls%4 > 0 {
 			in.Partition = kv.Partitions - 1
-		}
-		if d.calls%4 >= 2 {
-			in.Hash = max(in.Hash, k.partition().First())
 		}
 	}
 }
@@ -110,6 +117,9 @@ func (d *stepGenerator) drawBatch(s *Step) {
 // expandListReply checks a page of a listing, and records in the history whether it showed each key.
 func (cw *clientWorkload) expandListReply(c *oracle.Call, next kv.Hash, page []byte) {
 	c.Value = "" // the page is not a value
+	if c.In.Op == step.OpListRange && next != 0 && next <= c.In.Hash {
+		cw.failf("LIVE", string(c.In.Key), "%s: the page does not advance", c)
+	}
 	shown := map[string]bool{}
 	var e wire.Entry
 	for rest, ok := wire.NextEntry(page, &e); ok; rest, ok = wire.NextEntry(rest, &e) {

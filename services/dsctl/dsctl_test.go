@@ -32,9 +32,25 @@ func TestDescribeDivergence(t *testing.T) {
 	}
 }
 
-func TestMain(m *testing.M) {
-	if os.Args[0] == "dsctl" { // a router has started the test binary: see TestSave
+// holdPipe is a named pipe in a store's data directory: see holdDump.
+const holdPipe = "hold"
+
+// runAsChild runs dsctl for a router that has started the test binary: see TestSave. If the store has a
+// holdPipe, the process does its work, and exits only once the test has closed that pipe.
+func runAsChild() {
+	dir, _ := os.Getwd()
+	pipe := filepath.Join(strings.TrimSuffix(dir, "/.dumping"), holdPipe)
+	if _, err := os.Stat(pipe); err != nil {
 		main()
+	}
+	status := run(cancelOnHangup(context.Background()), os.Args[1:], os.Stdout, os.Stderr)
+	_, _ = os.ReadFile(pipe)
+	os.Exit(status)
+}
+
+func TestMain(m *testing.M) {
+	if os.Args[0] == "dsctl" {
+		runAsChild()
 	}
 	flag.Parse()
 	goleak.VerifyTestMain(m)

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -26,6 +27,7 @@ var feedChecks = []ruleCheck{
 	{"a full server shortens the hold", withFeed(lapseOnFullServer), []planted.Bug{"HoldFillsServer"}},
 	{"a suspect version is fed when it is read", withFeed(readSuspect), []planted.Bug{"SuspectReadNotFed"}},
 	{"suspect versions are scanned again", withFeed(refillSuspect), []planted.Bug{"SuspectsScannedOnce"}},
+	{"also if they clear during a scan", withFeed(refillSuspectDuringScan, smallBacklog), nil},
 	{"an older leader forces a base", withFeed(leadWithOlderRelease), []planted.Bug{"OlderLeaderTrusted"}},
 	{"a copy of all volumes is refused", withFeed(startOnCopies(0)), []planted.Bug{"CopyAccepted"}},
 	{"so is a copy whose hold has lapsed", withFeed(startOnCopies(6000), shortHold), []planted.Bug{"LapseForgetsCuts"}},
@@ -151,8 +153,15 @@ func lapseOnFullServer(x *feedWorld) {
 	x.resume("b=1", 2)
 }
 
-// hideSuspect crashes the router while a=2 is only on a server that then stays down during the catch-up.
+// hideSuspect is crashWithSuspect, with a catch-up that misses a=2.
 func (x *feedWorld) hideSuspect() (ahead, behind *Server) {
+	ahead, behind = x.crashWithSuspect()
+	x.resume("a=1", 1)
+	return ahead, behind
+}
+
+// crashWithSuspect crashes the router while a=2 is only on a server that then stays down.
+func (x *feedWorld) crashWithSuspect() (ahead, behind *Server) {
 	x.do("set a 1")
 	x.reach("a=1")
 	ahead, behind = x.replicasOf("a")
@@ -161,7 +170,6 @@ func (x *feedWorld) hideSuspect() (ahead, behind *Server) {
 	x.do("set a 2")
 	ahead.Unplugged, behind.Unplugged = true, false
 	x.restartRouter()
-	x.resume("a=1", 1)
 	return ahead, behind
 }
 
@@ -179,12 +187,33 @@ func refillSuspect(x *feedWorld) {
 	x.reach("a=2")
 }
 
+// refillSuspectDuringScan clears the suspect versions while the catch-up, which has passed a, waits for the
+// reader.
+func refillSuspectDuringScan(x *feedWorld) {
+	ahead, behind := x.crashWithSuspect()
+	later := kv.HashKey(0, []byte("a")).Partition() + 1
+	for i := range 20 {
+		x.do(fmt.Sprintf("set %s %0500d px 3000", findKey(fmt.Sprint("g", i), later, kv.Partitions-1), 0))
+	}
+	x.open()
+	x.Pass(100)
+	x.startRefill(ahead, behind)
+	x.Pass(4000)
+	x.follow(1000)
+	x.reach("a=2")
+	x.expect(x.bases == 1, "%d bases", x.bases)
+}
+
 func (x *feedWorld) refill(from, to *Server) {
+	x.startRefill(from, to)
+	x.follow(4000)
+}
+
+func (x *feedWorld) startRefill(from, to *Server) {
 	to.Kill()
 	to.Wipe()
 	must(to.Start())
 	from.Release()
-	x.follow(4000)
 }
 
 // leadWithOlderRelease runs a router whose writes of the hold's row are dropped.

@@ -11,13 +11,14 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command/acl"
 	"github.com/distributedstorage/ds/internal/frontend/resp"
-	"github.com/distributedstorage/ds/internal/sys/secret"
 )
 
 // users holds a Server's ACL users, and loads and persists them.
 type users struct {
 	path string                          // of the ACL file; empty = none
 	read func() (text string, err error) // returns the users of that file, or those of redis.conf
+	// write replaces that file atomically.
+	write func(path, text string) error
 	// replaced is set at the start if the file has changed since the users were stored.
 	replaced bool
 	// fileMu serializes ACL LOAD and ACL SAVE, so that mu.file describes the file. It is taken before mu.
@@ -192,7 +193,7 @@ func (u *users) save() error {
 	if err := own.LoadAtStart(u.path, text); err != nil {
 		return err
 	}
-	if err := secret.Replace(u.path, text); err != nil {
+	if err := u.write(u.path, text); err != nil {
 		return fmt.Errorf("%s can't be replaced: %w. The router must be able to write to its directory: "+
 			"in a container, mount the directory, not just the file", u.path, err)
 	}

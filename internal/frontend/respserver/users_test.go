@@ -3,6 +3,8 @@ package respserver
 import (
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/command/acl"
+	"github.com/distributedstorage/ds/internal/sys/secret"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -29,5 +31,34 @@ func TestDeletedDefaultLineKeepsThePortClosed(t *testing.T) {
 		if s.RequiresPassword() != start.closed {
 			t.Errorf("start %d, with %q: the port requires a password: %v", i, start.file, !start.closed)
 		}
+	}
+}
+
+// The file lacks a user that a client adds while ACL SAVE writes it. The next start must not take that
+// difference for an edit by the operator, which would replace the stored users.
+func TestUserAddedDuringSaveSurvivesARestart(t *testing.T) {
+	path := require.WriteTempFile(t, "user first\n")
+	var stored []Change
+	start := func() *Server {
+		return newAccessServer(t, func(c *Config) {
+			c.Settings.UsersFile, c.Changed = path, stored
+			c.Store = &fakeStore{save: func(change Change) { stored = []Change{change} }}
+		})
+	}
+	addUser := func(s *Server, name string) {
+		s.users.withUsers(func(us *acl.Users) { require.Equal(t, us.Set(name, nil), "") })
+	}
+	s := start()
+	addUser(s, "before")
+	s.users.write = func(path, text string) error {
+		addUser(s, "during")
+		return secret.Replace(path, text)
+	}
+	require.NoError(t, s.users.save())
+
+	s = start()
+	require.Equal(t, s.UsersReplaced(), false)
+	for _, name := range []string{"first", "before", "during"} {
+		require.Equal(t, s.users.mu.Find(name) != nil, true)
 	}
 }

@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
@@ -74,6 +76,34 @@ func TestBackupSurvivesAFullBacklog(t *testing.T) {
 	file := readBackup(t, path)
 	require.Equal(t, len(file), 2*999)
 	require.Equal(t, file["0 k0"]+file["1 k1"]+file["0 k999"], last)
+}
+
+// hookWriter discards its input, and calls a function first.
+type hookWriter func()
+
+func (hook hookWriter) Write(p []byte) (int, error) {
+	hook()
+	return len(p), nil
+}
+
+// A client writes while the backup writes its output. The time of the last backup must precede that write.
+func TestBackupTimeIsThatOfTheSnapshot(t *testing.T) {
+	t.Parallel()
+	c := startStore(t, embed.RouterConfig{})
+	db := connect(t, c)
+	var written int64 // in Unix seconds
+	output := hookWriter(sync.OnceFunc(func() {
+		written = time.Now().Unix() + 2 // so that a whole second passes
+		require.Eventually(t, "a later second", func() bool { return time.Now().Unix() >= written })
+		run(t, db, "SET k v")
+	}))
+	res, err := transfer.BackupTo(t.Context(), addressOf(c), output, quiet())
+	require.NoError(t, err)
+	require.Equal(t, res.Keys, 0)
+	recorded, _ := strconv.ParseInt(db.ConfigGet(t.Context(), "backup-time").Val()["backup-time"], 10, 64)
+	if recorded != res.Moment.Unix() || recorded >= written {
+		t.Errorf("backup-time is %d, for a snapshot at %d that lacks a write at %d", recorded, res.Moment.Unix(), written)
+	}
 }
 
 // The feed waits for the replica that may be intact, but the operator of a failing store needs the other

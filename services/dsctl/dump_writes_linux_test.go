@@ -42,7 +42,11 @@ func runOneContainerStore(t *testing.T, dir string, use func(*redis.Client)) {
 		stop()
 		require.NoError(t, <-ended)
 	}()
-	db := redis.NewClient(&redis.Options{Addr: <-address, ReadTimeout: time.Minute})
+	addr, started := <-address
+	if !started {
+		t.Fatal("the store has not started")
+	}
+	db := redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: time.Minute})
 	defer db.Close()
 	use(db)
 }

@@ -63,8 +63,8 @@ func TestDeletionDuringASweepIsNotCollected(t *testing.T) {
 	}
 }
 
-// A cycle of active expiry has not covered a key that is written during it. So the next cycle is due when that
-// key expires, long before the next heartbeat.
+// A cycle of active expiry has not covered a key that is written during it. So the next cycle is due when
+// that key expires, long before the next heartbeat.
 func TestKeyWrittenDuringAnExpiryCycleExpiresOnTime(t *testing.T) {
 	t.Parallel()
 	x := newEmptyPagedWorld(waitForHeldServers, func(w *World) { w.Notifies, w.NotifiesExpired = true, true })
@@ -81,7 +81,7 @@ func TestKeyWrittenDuringAnExpiryCycleExpiresOnTime(t *testing.T) {
 	require.Equal(t, isLive(), false)
 }
 
-// The purger has no room for timers, and its listing has passed the partition in which a field gets an expiry.
+// The purger has no room for timers, and a field gets an expiry in a partition that its listing has passed.
 func TestFieldWrittenDuringAListingIsPurged(t *testing.T) {
 	t.Parallel()
 	x := newEmptyPagedWorld(func(c *step.Config) { c.PurgeTimerBytes, c.CollectMillis = 1, 1000 })

@@ -187,6 +187,28 @@ func TestSpoolOutlastsTheStore(t *testing.T) {
 	require.Eventually(t, "the upload", func() bool { return open(t, s.bucket).newest.Segment > before })
 }
 
+// A write has reached only the spool, which is then lost. The router must not have taken that write as
+// archived, or the next archiver would need a base.
+//
+//test:large
+func TestLostSpoolNeedsNoBase(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.cfg.StopTimeout = time.Millisecond
+	p := s.start().await("base is complete")
+	base := latest(t, s.bucket).Base()
+	s.bucket.down.Store(true)
+	s.do("SET", "a", 1)
+	s.awaitReport("the spooled write", func(r health.Archive) bool { return r.Error != "" && r.SpoolBytes > 0 })
+	require.ErrorIs(t, p.stop(), errNotUploaded)
+
+	s.bucket.down.Store(false)
+	s.cfg.Spool = t.TempDir()
+	s.start()
+	require.Eventually(t, "the write in the archive", func() bool { return listKeys(t, latest(t, s.bucket)) == "0:a" })
+	require.Equal(t, latest(t, s.bucket).Base(), base)
+}
+
 //test:large
 func TestUnwritableSpoolEndsTheArchiver(t *testing.T) {
 	t.Parallel()

@@ -6,8 +6,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/internal/datatools/migrate"
@@ -39,6 +42,51 @@ func testExpiryInTheSourceSparesRenewedKeys(t *testing.T, by method) {
 		t.Fatal(m.err)
 	}
 	assertSame(t, map[string]string{"0 rewritten": "new 0", "0 extended": "old 4000000000"}, store.contents(1))
+}
+
+// A warning about a long value holds a round of the copy, while a client pushes to a list in each of two
+// databases. A scan has read the first list by then, and must read it again. With replication the reads
+// follow, so the stream must not repeat the pushes. The check precedes the cutover, which repairs lists.
+func TestWritesWhileKeysAreReadArriveOnce(t *testing.T) {
+	withEachMethod(t, testWritesWhileKeysAreReadArriveOnce)
+}
+
+func testWritesWhileKeysAreReadArriveOnce(t *testing.T, by method) {
+	source, store := startRedis(t), startStore(t, embed.RouterConfig{MaxValue: 1000})
+	ctx, clients := t.Context(), []*redis.Client{source.db(0), source.db(1)}
+	push := sync.OnceFunc(func() {
+		for _, db := range clients {
+			if err := db.RPush(ctx, "list", "b").Err(); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	m := newMigration(t, source.addr, store.addr, by, func(c *migrate.Config) {
+		note := c.Note
+		c.Note = func(text string) {
+			if strings.Contains(text, "--max-value") {
+				push()
+			}
+			note(text)
+		}
+	}).start().awaitSync()
+
+	// The store can't run these commands of the replication stream, so both methods read the keys.
+	long := strings.Repeat("v", 1001)
+	tx := clients[0].TxPipeline()
+	for _, db := range []int{1, 0} {
+		tx.Do(ctx, "SELECT", db)
+		tx.RPush(ctx, "list", "a", long)
+		tx.RPop(ctx, "list")
+	}
+	tx.RPush(ctx, "oversized", long)
+	require.Success(t)(tx.Exec(ctx))
+	m.awaitNote("--max-value")
+	m.awaitSync()
+	for db := range clients {
+		require.Equal(t, store.do(db, "LRANGE list 0 -1"), "[a b]")
+	}
+	m.cutOver("oversized")
 }
 
 func TestReplaceTouchesOnlyTheKeysOfTheSource(t *testing.T) {

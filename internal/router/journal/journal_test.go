@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -177,6 +178,22 @@ func TestReadsAreOrderedWithWrites(t *testing.T) {
 		t.Fatalf("rows %q, want %q", got.String(), want)
 	}
 	closeNow(t, j)
+}
+
+// A commit does not cover a step that is queued while it runs.
+func TestStepDuringACommitWaitsForTheNext(t *testing.T) {
+	j := openWith(t, Options{FS: vfs.NewMem(), Group: true})
+	defer closeNow(t, j)
+	send := func(seq uint64) {
+		var s script
+		s.set(seq, "k", "v")
+		s.send(j)
+	}
+	sendSecond, synced := sync.OnceFunc(func() { send(2) }), make(chan uint64, 2)
+	j.StartReplicated(func([]byte) error { sendSecond(); return nil }, func(r *Report) { synced <- r.Synced })
+	send(1)
+	require.Equal(t, <-synced, 1)
+	require.Equal(t, <-synced, 2)
 }
 
 func TestIdentityIsMadeOnce(t *testing.T) {

@@ -63,6 +63,37 @@ func TestDeletionDuringASweepIsNotCollected(t *testing.T) {
 	}
 }
 
+// A sweep proves the replicas equal as of its start, and not at all if one of them misses a write meanwhile.
+func TestWriteDuringASweepIsNotVerified(t *testing.T) {
+	t.Parallel()
+	for _, missed := range []bool{false, true} {
+		x := newEmptyPagedWorld(func(c *step.Config) {
+			waitForHeldServers(c)
+			c.SweepMillis = 0
+		})
+		defer x.Close()
+		x.Pass(1000)
+		holder, other := x.splitServers("during")
+		other.HoldOut = true
+		x.Router.Step(step.Input{Kind: step.InSweep})
+		began := x.Router.Vitals().Expiry
+		x.Pass(100)
+		if missed {
+			x.unplug(holder)
+		}
+		x.do("set during 1")
+		holder.Release()
+		x.Pass(1000)
+		require.Equal(t, holder.DurableHead(0, []byte("during")).Kind, kv.Live)
+		other.Release()
+		x.Settle()
+		v := x.Router.Vitals()
+		if v.Converged == missed || v.Converged && v.VerifiedAt != began {
+			t.Errorf("missed: %v; converged: %v as of %d, by a sweep at %d", missed, v.Converged, v.VerifiedAt, began)
+		}
+	}
+}
+
 // A cycle of active expiry has not covered a key that is written during it. So the next cycle is due when
 // that key expires, long before the next heartbeat.
 func TestKeyWrittenDuringAnExpiryCycleExpiresOnTime(t *testing.T) {

@@ -39,11 +39,12 @@ func (c *Queries) StartBatches(delays func(kv.Partition) bool, submit func(*step
 	}
 }
 
-// planBatch chooses the partitions of a batch. It leaves room for other requests, and ends before a later
-// partition whose listing would wait for admission.
+// planBatch chooses the partitions of a batch. It ends before a later partition whose listing would wait for
+// admission. All batches together leave half of the requests and of each lane to other work, except that each
+// may have one listing.
 func (c *Queries) planBatch(r *Request, delays func(kv.Partition) bool) {
 	k, empty := &r.Query.keys, c.Config.KnownEmpty
-	room := min(c.Config.LaneOperations, c.Config.MaxOperations-c.Work.Requests.Load()) / 4
+	room := min(c.Config.LaneOperations, c.Config.MaxOperations)/2 - c.Work.Requests.Load()
 	width := max(1, min(room, maxBatchPartitions))
 	*k = keyRange{state: rangeBatched, last: r.Hash}
 	for p := r.Hash.Partition(); p <= r.Partition && len(k.batch) < width; p++ {

@@ -229,3 +229,29 @@ func TestBatchEndsAtTheSizeOfAPage(t *testing.T) {
 	require.Equal(t, reply.Code, step.ReplyList)
 	require.Equal(t, len(names) > 0 && len(names) < 12, true)
 }
+
+// With a full batch each, these ranges would exceed both the lanes and the limit on requests.
+func TestBatchesLeaveRoomForOtherRequests(t *testing.T) {
+	const clients = 100
+	m := &listingMeter{harness: newHarness(t, func(c *step.Config) { c.LaneOperations, c.MaxOperations = 512, 1024 })}
+	t.Cleanup(m.Close)
+	m.want("OK", setKeys("key:", 100))
+	m.crashWithServerDown()
+	pages, others := 0, m.Router.OnReply
+	m.Router.OnReply = func(r step.Reply, body []byte) {
+		if r.Code == step.ReplyList {
+			pages++
+		}
+		if r.Conn == m.conn {
+			others(r, body)
+		}
+	}
+	ranges := make([]step.Input, clients)
+	for i := range ranges {
+		ranges[i] = step.Input{Kind: step.InRequest, Op: step.OpListRange, Conn: step.ConnID(2 + i)}
+		ranges[i].SetRange(&command.KeyRange{Width: kv.Partitions, Keys: 10})
+	}
+	m.Router.Step(ranges...)
+	m.want("v", "getset key:1 w")
+	require.Equal(t, pages, clients)
+}

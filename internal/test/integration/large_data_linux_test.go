@@ -26,7 +26,10 @@ const (
 )
 
 // TestDataLargerThanMemory reads values from disk while servers are killed and one of them has corrupt
-// values. No read may return a wrong value, and all values must be readable at the end.
+// values. No read may return a wrong value, and all values must be readable at the end. It needs real
+// syncs for dropPageCache.
+//
+//test:syncs
 func TestDataLargerThanMemory(t *testing.T) {
 	runScenario(t, func(s *scenario) {
 		for i, p := range s.Servers {

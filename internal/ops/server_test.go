@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -162,9 +161,7 @@ func TestConnectionsAreLimited(t *testing.T) {
 		t.Errorf("a connection above the limit read %d bytes", n)
 	}
 	idle[0].Close()
-	for s.conns.Load() >= maxConns { // the server notices the close asynchronously
-		runtime.Gosched()
-	}
+	require.Eventually(t, "the server to notice the close", func() bool { return s.conns.Load() < maxConns })
 	if code, body := get(t, s, "/healthz"); code != 200 {
 		t.Errorf("then another one gets %d %q", code, body)
 	}

@@ -40,19 +40,16 @@ func TestBackupOfBusyQueues(t *testing.T) {
 	run(t, db, "ACL SETUSER backup on >pw ~* +@read +@connection")
 	from := []transfer.Address{{Host: addressOf(c).Host, User: "backup", Password: "pw"}, addressWithoutFeed(t, c)}
 	// A backup during which no job moved is checked too, but does not count.
-	for busy, deadline := 0, time.Now().Add(5*time.Minute); busy < 3; {
-		if time.Now().After(deadline) {
-			t.Fatalf("jobs moved during only %d backups", busy)
-		}
-		path := filepath.Join(t.TempDir(), "b.rdb")
-		before, began := moves.Load(), time.Now()
-		require.Success(t)(transfer.Backup(t.Context(), from[busy%2], path, quiet()))
-		moved := moves.Load() - before
-		t.Logf("the backup took %v, during which %d jobs moved", time.Since(began), moved)
-		assertEveryJobOnce(t, path, *queueJobs)
-		if moved > 0 {
-			busy++
-		}
+	for n := range 3 {
+		require.Eventually(t, "a backup during which a job moves", func() bool {
+			path := filepath.Join(t.TempDir(), "b.rdb")
+			before, began := moves.Load(), time.Now()
+			require.Success(t)(transfer.Backup(t.Context(), from[n%2], path, quiet()))
+			moved := moves.Load() - before
+			t.Logf("the backup took %v, during which %d jobs moved", time.Since(began), moved)
+			assertEveryJobOnce(t, path, *queueJobs)
+			return moved > 0
+		})
 	}
 }
 

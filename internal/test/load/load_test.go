@@ -6,7 +6,6 @@ import (
 	"net"
 	"reflect"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -91,8 +90,7 @@ func TestRunRecordsUniqueValues(t *testing.T) {
 	recorder := history.NewRecorder()
 	o := Options{Address: startStubServer(t, "+PONG\r\n", "$-1\r\n"), Workers: 3, Rate: 2000, HotKeys: 4, Databases: 1, MaxValue: 64}
 	stop := Background(t.Context(), func(ctx context.Context) { Run(ctx, o, recorder) })
-	for recorder.Writes() < 50 && Sleep(t.Context(), time.Millisecond) {
-	}
+	require.Eventually(t, "50 writes", func() bool { return recorder.Writes() >= 50 })
 	stop()
 	values := map[string]bool{}
 	for _, op := range recorder.Operations() {

@@ -1,6 +1,7 @@
 package s3test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -17,7 +18,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/distributedstorage/ds/internal/datatools/objectstore"
 	"github.com/distributedstorage/ds/internal/datatools/objectstore/s3"
@@ -92,13 +92,16 @@ func Launch(dir string) (*Server, error) {
 	proxy.ErrorLog, s.backend = log.New(io.Discard, "", 0), proxy
 	front := httptest.NewServer(s)
 	s.Endpoint, s.stop = front.URL, func() { front.Close(); _, _ = cmd.Process.Kill(), cmd.Wait() }
-	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-		if conn, err := net.Dial("tcp", addr.String()); err == nil {
-			return s, conn.Close()
-		}
+	var conn net.Conn
+	timeout := require.Poll(context.Background(), require.WaitLimit, func() bool {
+		conn, err = net.Dial("tcp", addr.String())
+		return err == nil
+	})
+	if timeout != nil {
+		s.Close()
+		return nil, fmt.Errorf("versitygw does not listen: %w", err)
 	}
-	s.Close()
-	return nil, errors.New("versitygw does not listen")
+	return s, conn.Close()
 }
 
 // Close stops the server.

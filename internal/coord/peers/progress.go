@@ -25,7 +25,11 @@ type progress struct {
 	at      int64 // time of the latest response
 	// backlogUntil is one timeout after the latest late response.
 	backlogUntil int64
+	stalled      bool // a call has timed out since the latest late response
 }
+
+// RecordTimeout records that a call has timed out.
+func (l *Lane) RecordTimeout() { l.progress.stalled = true }
 
 // recordProgress records a response to a call that was sent at time sentAt.
 func (c *Peers) recordProgress(l *Lane, sentAt int64) {
@@ -36,7 +40,7 @@ func (c *Peers) recordProgress(l *Lane, sentAt int64) {
 	from := sentAt
 	if now-sentAt >= c.Config.DeadlineMillis {
 		from -= c.CallTimeout()
-		p.backlogUntil = now + c.CallTimeout()
+		p.backlogUntil, p.stalled = now+c.CallTimeout(), false
 	}
 	p.from, p.at = min(p.from, from), now
 }

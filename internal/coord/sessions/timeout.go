@@ -52,6 +52,7 @@ func (c *Sessions) notifyLate(s *peers.Server, t peers.Call, expired bool) {
 
 // notifyTimeout is called when a call has exceeded its timeout.
 func (c *Sessions) notifyTimeout(s *peers.Server, t peers.Call) {
+	s.Lane.RecordTimeout()
 	c.Peers.Callers[t.From.Caller()].OnTimeout(&t, s)
 }
 

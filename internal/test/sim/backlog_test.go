@@ -173,6 +173,17 @@ func TestBacklogBeforePages(t *testing.T) {
 	s.awaitSuccess(push)
 }
 
+// Both disks hang. The read has turned away from the first replica when that was late, and does not return to it.
+func TestBacklogHidesNoHungDisks(t *testing.T) {
+	s := newBacklogHarness(t, 2)
+	for _, server := range s.Servers {
+		server.Disk.ReadMillis = 1 << 40
+	}
+	read := s.startCommand("get other")
+	s.Pass(s.Config.DeadlineMillis + s.Config.AwayMillis + 3*step.TickInterval)
+	s.wantAnswers("NOSERVER", read)
+}
+
 func TestBacklogHidesNoDeadServer(t *testing.T) {
 	s := newBacklogHarness(t, 1)
 	s.setAllLinks(narrowLink, narrowLink)

@@ -46,6 +46,8 @@ type Core interface {
 	IsBuffered(Key) bool
 	// IsBacklogged reports whether a server of the partition responds late, but makes progress.
 	IsBacklogged(kv.Partition) bool
+	// CountHints returns the number of hints, in all partitions, for the partition's connected servers.
+	CountHints(kv.Partition) uint64
 	// ServerSets returns bitmaps of the servers that are connected, and of the members that are not in sync.
 	ServerSets() (connected, lagging uint64)
 	// MayHaveCollections reports whether the store's format level has collections.

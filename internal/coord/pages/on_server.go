@@ -1,6 +1,7 @@
 package pages
 
 import (
+	"math"
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/kv"
@@ -63,14 +64,20 @@ func (m *Manager) isReachable(key Key) bool { return m.core.Access(key.partition
 
 // awaitServer waits until a server has a key's settled record. Early correction delivers it if slow replicas
 // have missed it. The wait fails if all replicas are down, or stay silent or full for too long.
+//
+// The record's replay may queue behind any number of others. So the timeout counts from the latest time at
+// which the servers had fewer hints than ever before in this wait, which can happen only finitely often.
 func (m *Manager) awaitServer(t *task, key Key) fault.Kind {
-	cause := fault.Busy
+	cause, fewestHints := fault.Busy, uint64(math.MaxUint64)
 	for deadline := m.Time.MonoMillis + m.Config.AwayMillis; m.core.IsBuffered(key); m.sleep(t, pollMillis) {
 		switch m.core.Access(key.partition()) {
 		case NoReplica:
 			return fault.NoServer
 		case FullReplicas, AllFull:
 			cause = fault.NoSpace
+		}
+		if hints := m.core.CountHints(key.partition()); cause == fault.Busy && hints < fewestHints {
+			fewestHints, deadline = hints, m.Time.MonoMillis+m.Config.AwayMillis
 		}
 		replayIsQueued := cause == fault.Busy && m.core.IsBacklogged(key.partition())
 		if m.Time.MonoMillis >= deadline && !replayIsQueued {

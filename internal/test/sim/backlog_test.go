@@ -173,6 +173,31 @@ func TestBacklogBeforePages(t *testing.T) {
 	s.awaitSuccess(push)
 }
 
+// The replay of the pages queues behind that of other records, and each response is in time. The command fails
+// only if the replays stop.
+func TestBacklogOfReplaysBeforePages(t *testing.T) {
+	for _, diskHangs := range []bool{false, true} {
+		s := newHarness(t, func(c *step.Config) { c.Geometry, c.RepairWindow = placement.New(1, 0, 4), 1 })
+		server := s.Servers[0]
+		server.HoldSync = true
+		push := s.start("rpush list" + strings.Repeat(" "+backlogValue, 300))
+		s.startForEachKey("set k%d v")
+		s.Pass(1000)
+		server.SetNetworkFaults(NetworkFaults{}, NetworkFaults{Until: math.MaxInt64, Delay: s.Config.DeadlineMillis / 2})
+		server.HoldSync = false
+		if !diskHangs {
+			s.awaitSuccess(push)
+			continue
+		}
+		s.Pass(s.Config.AwayMillis + s.Config.DeadlineMillis)
+		s.wantAnswers("", push)
+		server.HoldSync = true
+		s.startCommand("set other 1") // later responses wait for its sync
+		s.Pass(s.Config.AwayMillis + s.Config.DeadlineMillis)
+		s.wantAnswers("BUSY", push)
+	}
+}
+
 // Both disks hang. The read has turned away from the first replica when that was late, and does not return to it.
 func TestBacklogHidesNoHungDisks(t *testing.T) {
 	s := newBacklogHarness(t, 2)

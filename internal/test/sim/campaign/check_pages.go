@@ -40,6 +40,7 @@ func (pc *pageChecker) checkNamedPages() {
 // Writing checks, before a server deletes a page or an anchor, that the newest durable records do not need
 // it. So a deletion that comes too early is found even if no crash follows.
 func (pc *pageChecker) Writing(w *replica.Write) {
+	pc.coverSize(w)
 	if !w.DB.Hidden() {
 		pc.workload.format.checkWrite(w)
 		if w.DB >= probeDB {

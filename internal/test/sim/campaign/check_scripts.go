@@ -39,14 +39,15 @@ const maxCommandBytes = 512 << 10
 
 // track records a request that is about to be sent.
 func (sc *scriptChecker) track(rt *sim.Router, in *step.Input) {
-	r := &trackedRequest{tag: in.Tag, router: rt, incarnation: rt.Incarnation(), sentAt: sc.now(), bytes: maxCommandBytes}
+	commandBytes := int64(scaleIf(sc.p.FullSizes, maxCommandBytes, txnScale))
+	r := &trackedRequest{tag: in.Tag, router: rt, incarnation: rt.Incarnation(), sentAt: sc.now(), bytes: commandBytes}
 	for i := range in.Statements {
 		script := in.Statements[i].Script
 		if script != nil {
 			r.kind = max(r.kind, script.Kind())
 		}
 		if p, ok := script.(*program); ok {
-			r.programs, r.bytes = append(r.programs, p), max(r.bytes, maxCommandBytes+p.peakBytes())
+			r.programs, r.bytes = append(r.programs, p), max(r.bytes, commandBytes+p.peakBytes())
 		}
 	}
 	sc.requests = append(sc.requests, r)

@@ -43,14 +43,17 @@ var removals = [][]string{
 // churn is the state of that phase.
 type churn struct {
 	finalPhase
-	keys      []Key // all that it has written, in their stored databases
-	listBytes int64 // the size of the list that stays
+	keys      []Key  // all that it has written, in their stored databases
+	element   string // of every list
+	listBytes int64  // the size of the list that stays
 }
 
 // runChurn plays the churn in a healed store whose other checks have passed.
 func (r *run) runChurn(rng *rand.Rand) {
 	r.tracef("churn")
-	c := &churn{finalPhase: finalPhase{run: r, rng: rng}, listBytes: 2 * churnElements * churnElementBytes}
+	c := &churn{finalPhase: finalPhase{run: r, rng: rng}}
+	c.element = padding[:scaleIf(r.p.FullSizes, churnElementBytes, pageScale)]
+	c.listBytes = int64(2 * churnElements * len(c.element))
 	r.w.Limit = step.Limit{}
 	if !c.request(step.Input{Kind: step.InRequest, Op: step.OpFlush, DB: step.AllDatabases, Gated: true}) {
 		return
@@ -94,9 +97,9 @@ func (c *churn) fill(db int) string {
 	name := fmt.Sprint("churn", len(c.keys))
 	c.keys = append(c.keys, Key{DB: c.w.StoredDB(collectionDB + kv.DB(db)), Name: []byte(name)})
 	if c.p.Edits {
-		c.send(db, "append", name, padding[:churnStringBytes])
+		c.send(db, "append", name, padding[:scaleIf(c.p.FullSizes, churnStringBytes, textScale)])
 	} else {
-		c.send(db, append([]string{"rpush", name}, slices.Repeat([]string{padding[:churnElementBytes]}, churnElements)...)...)
+		c.send(db, append([]string{"rpush", name}, slices.Repeat([]string{c.element}, churnElements)...)...)
 	}
 	return name
 }

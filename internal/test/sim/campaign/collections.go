@@ -90,7 +90,9 @@ func newCollectionWorkload(e *env, model *replicaModel, scripts *scriptChecker) 
 	return &collectionWorkload{
 		env: e, model: model, scripts: scripts, abandoned: map[uint64]bool{}, lastConn: firstCollectionConn,
 		unchecked: map[uint64]func(*step.Reply, []byte){}, swaps: e.p.stream(79).IntN(swapsOneIn) == 0,
-		generator: collectionGenerator{rng: e.p.stream(0xc013), onlyStrings: !e.p.Collections, edits: e.p.Edits},
+		generator: collectionGenerator{
+			rng: e.p.stream(0xc013), onlyStrings: !e.p.Collections, edits: e.p.Edits, fullSizes: e.p.FullSizes,
+		},
 	}
 }
 

@@ -1,7 +1,6 @@
 package campaign
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"strconv"
 	"strings"
@@ -60,6 +59,7 @@ type collectionGenerator struct {
 	kind        string // the type of most commands
 	onlyStrings bool   // statements use only the string keys
 	edits       bool   // see Params.Edits
+	fullSizes   bool   // see Params.FullSizes
 	lastKey     int
 
 	elements, values, expiries int // generated so far
@@ -142,12 +142,12 @@ func (g *collectionGenerator) drawWord(word string) string {
 		return oracle.Counter(g.rng.IntN(pick(g.rng, 2, oracle.Counters)))
 	case "$e":
 		g.elements++
-		return elementName(g.elements)
+		return g.elementName(g.elements)
 	case "$r":
-		return elementName(g.elements - g.rng.IntN(30))
+		return g.elementName(g.elements - g.rng.IntN(30))
 	case "$m":
 		n := g.rng.IntN(memberPool)
-		return fmt.Sprintf("m%d%s", n, padding[:n%3*2])
+		return g.padName("m", n, n%3*2)
 	case "$s":
 		return strconv.Itoa(g.rng.IntN(40) - 5)
 	case "$i":
@@ -165,9 +165,19 @@ func (g *collectionGenerator) drawWord(word string) string {
 }
 
 // elementName returns element n. A few elements are longer than a page.
-func elementName(n int) string {
+func (g *collectionGenerator) elementName(n int) string {
 	if n%41 == 0 {
-		return fmt.Sprintf("e%d%s", n, padding[:110])
+		return g.padName("e", n, scaleIf(g.fullSizes, 110, textScale))
 	}
-	return "e" + strconv.Itoa(n)
+	return g.padName("e", n, 0)
+}
+
+// padName returns the name of member or element n, with at least this much padding.
+func (g *collectionGenerator) padName(prefix string, n, length int) string {
+	name := prefix + strconv.Itoa(n) + padding[:length]
+	if !g.fullSizes {
+		return name
+	}
+	// The last letter keeps the oracle from taking a long element's end for oracle.LargePadding.
+	return name + padding[:fullPadding[max(n, 0)%len(fullPadding)]] + "z"
 }

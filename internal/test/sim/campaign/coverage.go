@@ -125,6 +125,9 @@ const (
 	stateResized
 	stateMoved
 	statePageWritten
+	stateMediumPage
+	stateLargePage
+	stateLargeRoot
 	statePageLost
 	statePagedDocument
 	statePagedString
@@ -270,6 +273,9 @@ var StateNames = [states]string{
 	stateJoined:              "a transaction was committed in another transaction's batch",
 	stateEarlyReply:          "raft: a committed transaction was acknowledged before its replicas had it",
 	statePageWritten:         "a page of a collection was written",
+	stateMediumPage:          "a server got a page that is a medium value",
+	stateLargePage:           "a server got a page that is a large value",
+	stateLargeRoot:           "a server got a collection's record that is a large value",
 	statePagedDocument:       "a server got a paged JSON document",
 	statePagedString:         "a server got a paged string",
 	stateLevelRaised:         "an operator raised the format level",

@@ -23,6 +23,10 @@
 // Of the other seeds, one in four also has collections; -collections runs only those. Half of them have
 // long scripts, kills and listings (scripts.go).
 //
+// One seed in eight has the pages and thresholds of production, values to match, and little memory
+// (full_sizes.go); -full-sizes runs only those. In the others, shrunken sizes fall below constants that they
+// exceed in production.
+//
 // One seed in three publishes "expired" events, and checks them (check_expired_events.go).
 //
 // One seed in three has an unreliable reader of the change feed (feed_reader.go); -feed runs only those. Each
@@ -43,10 +47,10 @@
 //
 // # Collections
 //
-// Pages of 64 to 250 bytes, a small cache and small budgets make checkpoints, page reads and long commands
-// frequent. Five clients use lists, hashes, sets, sorted sets and streams: alone, in pipelines,
-// transactions and scripts, with WATCH, expiry, consumer groups, blocking commands and snapshots. Three
-// checks apply:
+// Pages of 64 to 250 bytes, or long members in full-size pages, make checkpoints, page reads and long commands
+// frequent, as do a small cache and small budgets. Five clients use lists, hashes, sets, sorted sets and
+// streams: alone, in pipelines, transactions and scripts, with WATCH, expiry, consumer groups, blocking
+// commands and snapshots. Three checks apply:
 //
 //   - The replies are linearizable, according to a model that shares no code with the store. It includes
 //     the expiry of hash fields.

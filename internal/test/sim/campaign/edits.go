@@ -65,6 +65,7 @@ func (p *Params) appendCommand() *command.Command {
 // drawEditWord draws the words of these templates, and leaves any other to drawStreamWord.
 func (g *collectionGenerator) drawEditWord(word string) string {
 	index := func() string { return "$.a[" + g.drawWord("$i") + "]" }
+	scale := func(size int) int { return scaleIf(g.fullSizes, size, textScale) }
 	switch word {
 	case "$D":
 		members := make([]string, g.rng.IntN(8))
@@ -84,11 +85,11 @@ func (g *collectionGenerator) drawEditWord(word string) string {
 		return "$.o.m" + strconv.Itoa(g.rng.IntN(12))
 	case "$T":
 		g.elements++
-		return strings.Repeat(fmt.Sprintf("t%03d", g.elements%1000), 1+g.rng.IntN(pick(g.rng, 10, 30)))
+		return strings.Repeat(fmt.Sprintf("t%03d", g.elements%1000), scale(1+g.rng.IntN(pick(g.rng, 10, 30))))
 	case "$o":
-		return strconv.Itoa(g.rng.IntN(pick(g.rng, 60, 60, 400)))
+		return strconv.Itoa(g.rng.IntN(scale(pick(g.rng, 60, 60, 400))))
 	case "$b":
-		return strconv.Itoa(g.rng.IntN(8 * pick(g.rng, 60, 60, 400)))
+		return strconv.Itoa(g.rng.IntN(8 * scale(pick(g.rng, 60, 60, 400))))
 	}
 	return g.drawStreamWord(word)
 }

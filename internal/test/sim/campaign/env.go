@@ -3,6 +3,7 @@ package campaign
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -32,7 +33,7 @@ type env struct {
 // failf records a violation of promise. Only the first failure of a run is kept.
 func (e *env) failf(promise, key, format string, args ...any) {
 	if e.out.Failure == nil {
-		e.out.Failure = &Failure{Promise: promise, Key: key, Text: fmt.Sprintf(format, args...)}
+		e.out.Failure = &Failure{Promise: promise, Key: key, Text: shortenPadding(fmt.Sprintf(format, args...))}
 		e.tracef("FAILED %v", e.out.Failure)
 	}
 }
@@ -54,8 +55,15 @@ func (e *env) must(err error) {
 
 func (e *env) tracef(format string, args ...any) {
 	if e.trace {
-		e.w.Printf("# "+format, args...)
+		e.w.Printf("# %s", shortenPadding(fmt.Sprintf(format, args...)))
 	}
+}
+
+var longPadding = regexp.MustCompile(`~{128}~*`)
+
+// shortenPadding replaces each long run of padding with its length.
+func shortenPadding(text string) string {
+	return longPadding.ReplaceAllStringFunc(text, func(run string) string { return fmt.Sprint("~×", len(run)) })
 }
 
 func (e *env) flushTrace() {

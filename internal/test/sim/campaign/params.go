@@ -30,6 +30,7 @@ type Params struct {
 	Edits                bool            // that workload edits JSON documents and paged strings
 	LowLevel             bool            // the store begins below the format level of those
 	Scripts              bool            // that workload has long scripts, kills and listings
+	FullSizes            bool            // pages and thresholds have the sizes of production
 	BusyMillis           int64           // see step.Effects
 	ListsAllPartitions   bool            // the garbage collector of pages lists empty partitions too
 	Full                 bool            // the store is over its data limit, with eviction off
@@ -92,6 +93,7 @@ func drawParams(seed uint64, rng *rand.Rand) *Params {
 	p.drawCollections()
 	p.drawEdits()
 	p.drawFeed()
+	p.drawFullSizes()
 	return p
 }
 
@@ -132,6 +134,9 @@ func (p *Params) String() string {
 		c.Durability, c.SyncMillis, p.RotateDurability, c.ReadOne, p.JournalFaults, p.AlwaysAdopt, p.Full)
 	s += fmt.Sprintf("thresholds: %+v; servers on the journal's disk: %b\n", c.Thresholds, c.ServersOnJournalDisk)
 	s += p.describeCollections() + p.describeFeed()
+	if p.FullSizes {
+		s += "full sizes\n"
+	}
 	if p.RaftGroup {
 		s += "three routers\n"
 	}

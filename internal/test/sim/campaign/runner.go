@@ -13,6 +13,7 @@ type Options struct {
 	CollectionsOnly bool // run only seeds with collections
 	EditsOnly       bool // run only seeds with JSON documents and paged strings
 	FeedOnly        bool // run only seeds with a reader of the change feed
+	FullSizesOnly   bool // run only seeds with the sizes of production
 	Workers         int
 	Stop            int    // stop after this many failures
 	Promise         string // only violations of this promise count for Stop; empty means any
@@ -106,7 +107,8 @@ func (o Options) Run() *Totals {
 func (o Options) listSeeds() (seeds []uint64) {
 	for seed := o.First; uint64(len(seeds)) < o.Seeds; seed++ {
 		hasTypes := (!o.CollectionsOnly || hasCollections(seed)) && (!o.EditsOnly || hasEdits(seed))
-		if hasTypes && (!o.RaftOnly || seed%raftOneIn == 0) && (!o.FeedOnly || hasFeed(seed)) {
+		hasSizes := !o.FullSizesOnly || hasFullSizes(seed)
+		if hasTypes && hasSizes && (!o.RaftOnly || seed%raftOneIn == 0) && (!o.FeedOnly || hasFeed(seed)) {
 			seeds = append(seeds, seed)
 		}
 	}

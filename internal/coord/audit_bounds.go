@@ -54,7 +54,8 @@ func (c *Core) auditMediumValues() error {
 	var held int64
 	c.work.Ops.Each(func(o *rounds.Op) {
 		n := int64(len(o.ReadValue))
-		countedElsewhere := o.Charged > 0 || o.Kind == rounds.KindLocked || o.Kind != rounds.KindRepair && o.DB.Hidden()
+		servesPage := o.Kind != rounds.KindRepair && o.DB.Hidden() || o.DelaysPage()
+		countedElsewhere := o.Charged > 0 || o.Kind == rounds.KindLocked || servesPage
 		if n > wire.ShortValue && n <= wire.LargeValue && !countedElsewhere {
 			held += n
 		}

@@ -1,6 +1,8 @@
 package rounds
 
 import (
+	"slices"
+
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
@@ -53,6 +55,17 @@ func (r *LargeMemory) Wait(reserved *int64, needs func() int64, resume func()) {
 // enqueue queues a reservation for a later Admit.
 func (r *LargeMemory) enqueue(reserved *int64, needs func() int64, resume func()) {
 	r.waiters = append(r.waiters, memoryWaiter{reserved, needs, resume})
+}
+
+// exempt resumes the waiter for this reservation, if there is one, without granting it memory.
+func (r *LargeMemory) exempt(reserved *int64) {
+	i := slices.IndexFunc(r.waiters, func(w memoryWaiter) bool { return w.reserved == reserved })
+	if i < 0 {
+		return
+	}
+	resume := r.waiters[i].resume
+	r.waiters = slices.Delete(r.waiters, i, i+1)
+	resume()
 }
 
 // Waiting returns the number of queued reservations.
@@ -116,7 +129,7 @@ func (c *Work) memoryFor(o *Op) int64 {
 	if o.Kind == KindLocked {
 		return 0 // see txn_memory.go
 	}
-	if o.Kind == KindRound && o.DB.Hidden() {
+	if o.Kind == KindRound && o.DB.Hidden() || o.DelaysPage() {
 		return 0 // a transaction that holds memory may wait for this page; the page manager limits its reads
 	}
 	n, made := int64(o.Found.Length), int64(0)

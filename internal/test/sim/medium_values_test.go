@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -39,5 +40,34 @@ func TestPipelineOfMediumValues(t *testing.T) {
 			}
 			s.requireIdle()
 		})
+	}
+}
+
+// TestPageReadBehindRepair starts the repairs of a hash's pages at each stage of a command on it. The command
+// holds all the memory while it waits for a page, so the repair of that page must not wait for memory.
+func TestPageReadBehindRepair(t *testing.T) {
+	const fields, readMillis = 8, 100
+	for _, length := range []int{3000, 40_000} {
+		for lead := int64(0); lead <= 5*readMillis; lead += 2 * step.TickInterval {
+			t.Run(fmt.Sprintf("pages of %d bytes, after %d ms", length, lead), func(t *testing.T) {
+				s := newHarness(t, func(c *step.Config) {
+					c.Geometry, c.LargeBytes, c.Trees.CacheBytes = placement.New(2, 1, 4), 1, 1
+					c.JournalBudget = 1 // so that the hints have no values, and their replays are repairs
+				})
+				s.Servers[1].Kill()
+				for i := range fields {
+					s.want("1", fmt.Sprintf("hset h f%d %s", i, strings.Repeat("v", length)))
+					s.Pass(100)
+				}
+				s.want("1", "hset h note "+strings.Repeat("n", 2000)) // it makes the key's record a medium value
+				s.Servers[0].Disk.ReadMillis = readMillis
+				read := s.startCommand("hstrlen h f3")
+				s.Pass(lead)
+				require.NoError(t, s.Servers[1].Start())
+				s.awaitSuccess(read)
+				s.wantAnswers(fmt.Sprint(length), read)
+				s.requireIdle()
+			})
+		}
 	}
 }

@@ -173,8 +173,8 @@ func TestBacklogBeforePages(t *testing.T) {
 	s.awaitSuccess(push)
 }
 
-// The replay of the pages queues behind that of other records, and each response is in time. The command fails
-// only if the replays stop.
+// The replay of the pages queues behind that of other records, and each response is in time. The command
+// fails only if the replays stop.
 func TestBacklogOfReplaysBeforePages(t *testing.T) {
 	for _, diskHangs := range []bool{false, true} {
 		s := newHarness(t, func(c *step.Config) { c.Geometry, c.RepairWindow = placement.New(1, 0, 4), 1 })
@@ -198,7 +198,8 @@ func TestBacklogOfReplaysBeforePages(t *testing.T) {
 	}
 }
 
-// Both disks hang. The read has turned away from the first replica when that was late, and does not return to it.
+// Both disks hang. The read has turned away from the first replica when that was late, and does not return to
+// it.
 func TestBacklogHidesNoHungDisks(t *testing.T) {
 	s := newBacklogHarness(t, 2)
 	for _, server := range s.Servers {

@@ -29,7 +29,8 @@ func TestCampaign(t *testing.T) {
 
 // TestSameSeedSameTrace checks determinism, without which failures cannot be reproduced.
 func TestSameSeedSameTrace(t *testing.T) {
-	for seed := uint64(1); seed <= 10; seed++ {
+	fullSize := Options{First: 1, Seeds: 1, CollectionsOnly: true, FullSizesOnly: true}.listSeeds()
+	for _, seed := range append(Options{First: 1, Seeds: 10}.listSeeds(), fullSize...) {
 		a, b := Run(Draw(seed), nil, true), Run(Draw(seed), nil, true)
 		if a.Hash != b.Hash || a.Trace == "" {
 			t.Errorf("seed %d: traces %x and %x", seed, a.Hash, b.Hash)

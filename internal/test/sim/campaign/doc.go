@@ -47,9 +47,9 @@
 //
 // # Collections
 //
-// Pages of 64 to 250 bytes, or long members in full-size pages, make checkpoints, page reads and long commands
-// frequent, as do a small cache and small budgets. Five clients use lists, hashes, sets, sorted sets and
-// streams: alone, in pipelines, transactions and scripts, with WATCH, expiry, consumer groups, blocking
+// Pages of 64 to 250 bytes, or long members in full-size pages, make checkpoints, page reads and long
+// commands frequent, as do a small cache and small budgets. Five clients use lists, hashes, sets, sorted sets
+// and streams: alone, in pipelines, transactions and scripts, with WATCH, expiry, consumer groups, blocking
 // commands and snapshots. Three checks apply:
 //
 //   - The replies are linearizable, according to a model that shares no code with the store. It includes

@@ -22,11 +22,13 @@ import (
 
 const (
 	fullSizesOneIn = 8
-	// pageScale is the factor by which the smallest pages grow in such a run, and with them the shrunken limits.
+	// pageScale is the factor by which the smallest pages grow in such a run, and with them the shrunken
+	// limits.
 	pageScale = 64
 	// textScale is the factor for texts and the longest elements, which so cross wire.LargeValue.
 	textScale = 300
-	// txnScale is the factor for maxCommandBytes, and for a shrunken Config.TxnBytes, which must stay above it.
+	// txnScale is the factor for maxCommandBytes, and for a shrunken Config.TxnBytes, which must stay above
+	// it.
 	txnScale = 16
 )
 

@@ -251,7 +251,7 @@ var StateNames = [states]string{
 	stateJournalDiskFull:     "the journal's disk was full",
 	stateListedMany:          "a scan returned more than one key",
 	stateListedPart:          "a scan stopped within a partition and returned a cursor",
-	stateListedRange:         "one replica of each partition listed a range of keys",
+	stateListedRange:         "a range returned keys",
 	stateCounted:             "servers counted keys without returning them",
 	stateHead:                "a metadata-only read was matched to a known value",
 	stateExpiredReclaimed:    "a store over its data limit reclaimed an expired record",

@@ -184,12 +184,12 @@ func TestEveryEventHasASpec(t *testing.T) {
 	}
 }
 
-// A request that outlives its connection may open a snapshot, whose pages nothing else would release.
-func TestSnapshotOfAClosedConnectionIsDropped(t *testing.T) {
+// A request that outlives its connection may watch a key or open a snapshot, which nothing else would release.
+func TestCloseIsRepeatedAfterALateReply(t *testing.T) {
 	c := newFakeCore()
 	c.react = func(in *step.Input, e *step.Effects) {
 		if in.Kind == step.InRequest {
-			e.Replies = append(e.Replies, step.Reply{Code: command.Array, Conn: in.Conn, Snapshot: 7})
+			e.Replies = append(e.Replies, step.Reply{Code: command.OK, Conn: in.Conn})
 		}
 	}
 	r := startFake(t, testConfig(vfs.NewMem()), c)

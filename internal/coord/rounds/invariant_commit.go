@@ -95,6 +95,9 @@ func (c *Work) recordExpiry(e *evidence, h *kv.Head) {
 
 // isReplaced reports whether a flush or a pending write has replaced the record that o has found.
 func (c *Txns) isReplaced(o *Op) bool {
+	if o.group != nil && o.group.fault != fault.OK {
+		return false // its record has failed with the group, and awaitGroup fails the requests that have read it
+	}
 	if w := c.Work.Commits.newestWrite(o.DB, o.Hash, o.Key); w != nil && !c.Hints.Flushed(o.DB, w.Head.Version) {
 		return w.Head.Version != o.Found.Version
 	}

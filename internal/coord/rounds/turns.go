@@ -190,8 +190,11 @@ func (c *Work) replyAfterTurns(r *Request, k fault.Kind) {
 }
 
 // assertTurnsKept checks invariant 13 before r's successful reply: no turn follows a later write of its client,
-// or precedes an earlier request.
+// or precedes an earlier request. The earlier requests of a failed group may get their errors after the turn.
 func (c *Work) assertTurnsKept(r *Request) {
+	if r.Op == step.OpTurn && r.order.group != nil && r.order.group.fault != fault.OK {
+		return
+	}
 	c.Requests.Each(func(other *Request) {
 		earlier := other.used && other.Conn == r.Conn && other.order != nil && other.arrival < r.arrival
 		if earlier && (r.Op == step.OpTurn || other.Op == step.OpTurn && r.evidence.written) {

@@ -418,3 +418,21 @@ func TestScriptBehindBusyScriptIsBusy(t *testing.T) {
 	s.wantAnswers("700001", waiting)
 	s.requireIdle()
 }
+
+// A script has read a staged record when the journal fails. The key's newest pending write is then an older one.
+func TestScriptOutlivesFailedGroup(t *testing.T) {
+	s := newHarness(t, nil)
+	s.want("OK", "mset a 0 b 0")
+	for _, server := range s.Servers {
+		server.HoldOut = true
+	}
+	s.start("mset a 1 b 1")
+	s.Settle()
+	s.Router.HoldSync = true
+	s.start("mset c 1 d 1") // its sync keeps the next group open
+	s.start("mset a 2 b 2")
+	script := s.start("eval a : " + compute + compute + " return redis.call('get', KEYS[1])")
+	s.Router.Fail(0)
+	s.finishSlices()
+	s.wantAnswers("BUSY", script)
+}

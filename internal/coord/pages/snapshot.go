@@ -1,6 +1,7 @@
 package pages
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -213,6 +214,19 @@ func (m *Manager) Snapshots() (n int) {
 		n += len(open)
 	}
 	return n
+}
+
+// AuditPins returns an error if an open snapshot has lost the pin on its pages. It is for tests.
+func (m *Manager) AuditPins() error {
+	for conn, open := range m.snapshots { //lint:order it only checks
+		for id, s := range open { //lint:order it only checks
+			paged := tree.Of(s.Record)
+			if p := m.garbage.pins[paged]; paged != 0 && (p == nil || !slices.Contains(p.bounds, id)) {
+				return fmt.Errorf("snapshot %d of connection %d has no pin", id, conn)
+			}
+		}
+	}
+	return nil
 }
 
 // FailAll fails the snapshot reads in progress with k, and calls Reset.

@@ -97,6 +97,9 @@ func (c *Txns) assertTxnIndexes(t *Txn, lead *Op) {
 	if values != t.memory.values {
 		step.InvariantViolated(12, "a transaction has %d bytes of values, counted %d", t.memory.values, values)
 	}
+	if t.registered() != slices.Contains(c.Work.Long.txns, t) {
+		step.InvariantViolated(12, "the list of long transactions contradicts one that is %v", t.state)
+	}
 	suspended := t.state == txnSuspended
 	if suspended != slices.Contains(c.Work.Stalls.suspended, lead) || suspended != lead.Served.First.deferred {
 		step.InvariantViolated(13, "a transaction is %v, which contradicts the list of suspended ones", t.state)

@@ -197,6 +197,9 @@ func (r *Router) Step(in ...step.Input) {
 	if r.w.Feed != nil {
 		in = r.w.Feed.AppendRequest(r, slices.Clip(in))
 	}
+	if r.w.OnInputs != nil {
+		r.w.OnInputs(in)
+	}
 	r.core.Step(r.w.now, in, &r.effects)
 	r.recordLayout()
 	if r.w.OnStep != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/spec"
+	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/frontend/resp/resptest"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -25,13 +26,15 @@ import (
 //	open KEYS : …    a serialScript that may access undeclared keys; "closed" promises not to
 //	eval KEYS : …    a Lua script
 //	listed K         1 if a listing of the key's partition has it
+//	counted K        the number of keys in the key's partition
 //	keys PATTERN     KEYS, as the front end runs it (serial_listing_test.go)
 //	barrier, kill    step.OpSettled and step.OpKill
 //	turn             step.OpTurn; it makes the client's requests Ordered, and ">" continues at step.ReplyStaged
+//	servers, dump …  see serialAdminRequests
 //
 // K, L and M are the three keys in any order, N is a number, F and G are fields, T is the trial's time of
 // expiry, and X and Y are large values of one length. WIDE is many absent keys, FIELDS all fields, MANY fills
-// several pages, and NEW is the ID ">".
+// several pages, and NEW is the ID ">". The key "jobs" is a job queue, and each J is a new job (serial_jobs_test.go).
 
 const serialFields = 40
 
@@ -40,7 +43,7 @@ func joinNumbers(numbers []int) string { return strings.Trim(fmt.Sprint(numbers)
 // expand replaces the placeholders of a client with random values.
 func (w *serialTrial) expand(client string) string {
 	order, n := w.rng.Perm(len(w.keys)), 1+w.rng.IntN(9999)
-	if w.rng.IntN(3) == 0 {
+	if w.rng.IntN(3) == 0 || w.mix.obstacles != nil {
 		slices.Sort(order) // so that more clients meet at one key
 	}
 	replace := func(name string, draw func() any) {
@@ -63,7 +66,29 @@ func (w *serialTrial) expand(client string) string {
 	for i, name := range []string{"X", "Y"} {
 		replace(name, func() any { return strings.Repeat(string(rune('a'+n%20+i)), wire.LargeValue+1) })
 	}
+	for strings.Contains(client, "J") {
+		w.jobNumber++
+		client = strings.Replace(client, "J", fmt.Sprint("job", w.jobNumber), 1)
+	}
 	return client
+}
+
+// serialAdminRequests are the requests of operators and tools. They must not disturb the other clients.
+var serialAdminRequests = map[string]struct {
+	in    step.Input
+	reply step.ReplyCode // in a trial without faults
+}{
+	"why":         {step.Input{Op: step.OpWhy, Key: []byte("x")}, step.ReplyWhy},
+	"servers":     {step.Input{Op: step.OpServers}, step.ReplyServers},
+	"converged":   {step.Input{Op: step.OpConverged, Args: command.Args{N: 1}}, step.ReplyConverged},
+	"keyspace":    {step.Input{Op: step.OpKeyspace}, step.ReplyKeyspace},
+	"scrub":       {step.Input{Op: step.OpScrub}, step.ReplyScrub},
+	"record loss": {step.Input{Op: step.OpRecordLoss, Args: command.Args{Value: []byte("a restore")}}, step.ReplyLoss},
+	"accept loss": {step.Input{Op: step.OpLoss, Args: command.Args{Value: []byte{1}}}, step.ReplyLoss},
+	"upgrade":     {step.Input{Op: step.OpFormat, Args: command.Args{Value: []byte{1}}}, step.ReplyFormat},
+	"resizing":    {step.Input{Op: step.OpResize, Args: command.Args{Value: status.AppendResize(nil, status.Resize{})}}, step.ReplyResize},
+	"dump":        {step.Input{Op: step.OpFeed, Args: command.Args{N: step.DumpOpen}}, command.OK},
+	"read dump":   {step.Input{Op: step.OpFeed, Args: command.Args{N: step.DumpRead}}, command.Bulk},
 }
 
 func cutDatabase(line string) (kv.DB, string) {
@@ -80,7 +105,14 @@ func findCommand(argv [][]byte) *command.Command {
 
 // parseRequest returns the request that the front end would send.
 func (w *serialWorld) parseRequest(line string) step.Input {
+	if request, isAdmin := serialAdminRequests[line]; isAdmin {
+		return request.in
+	}
 	switch verb, key, _ := strings.Cut(line, " "); verb {
+	case "counted":
+		p := kv.HashKey(0, []byte(key)).Partition()
+		set := wire.AppendPartitions(nil, func(other kv.Partition) bool { return other == p })
+		return step.Input{Op: step.OpCount, Partition: p, Key: []byte(key), Args: command.Args{Value: set}}
 	case "flushdb":
 		return step.Input{Op: step.OpFlush, Gated: true}
 	case "swapdb":
@@ -110,7 +142,7 @@ func (w *serialWorld) parseRequest(line string) step.Input {
 	case strings.HasPrefix(line, "brpop") || strings.HasPrefix(line, "xread"):
 		in.Op = step.OpBlocking
 	case p.Script == nil && len(p.Keys) == 1 && p.Cmd.Run != nil:
-		return step.Input{Cmd: p.Cmd, DB: in.DB, Key: p.Keys[0], Args: p.Args[0]}
+		return step.Input{Cmd: p.Cmd, DB: in.DB, Key: p.Keys[0], Args: p.Args[0], MayStream: true}
 	}
 	return in
 }
@@ -143,7 +175,11 @@ func (w *serialWorld) parseSerialStatement(line string) step.Statement {
 	if text := cmd.ParseArgs(argv, &args, 2); text != "" {
 		w.t.Fatalf("%s: %s", line, text)
 	}
-	return step.NewStatement(cmd, argv, &args, db)
+	p := step.NewStatement(cmd, argv, &args, db)
+	for i, key := range p.Keys {
+		p.Args[i].Redeliver = string(key) == serialJobQueue && cmd.UndoneBy() != ""
+	}
+	return p
 }
 
 // serialScript is a script that costs far less than Lua. Its reply lists those of its steps. A step is a

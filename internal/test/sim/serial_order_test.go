@@ -1,7 +1,9 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -9,7 +11,9 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/frontend/resp/resptest"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // callOutcome is what a client knows about the effect of a request.
@@ -24,14 +28,22 @@ const (
 
 // serialCall is a request of a trial.
 type serialCall struct {
+	client   *serialClient
+	previous *serialCall // of its client, or nil
+
 	line    string
 	in      step.Input
 	outcome callOutcome
 	answer  string
 	changes []serialChange // the notifications that came with its reply
 
+	snapshot *serialSnapshot // nil unless its reply arrives in slices
+
 	sent, ended   serialMoment
 	closed        int    // the event at which its blocked client disconnected, or 0
+	killed        int    // the event at which its client was killed, if it was pending then; or 0
+	dropped       bool   // it was refused because its client was killed
+	unblocked     bool   // CLIENT UNBLOCK was sent for it
 	lastSeq       uint64 // of the router's versions, when it was sent
 	staged        bool   // it has had step.ReplyStaged
 	starved       bool   // it was still blocked when everything else had ended
@@ -60,6 +72,8 @@ func appendChange(list []serialChange, db kv.DB, key []byte, c command.Change) [
 	return append(list, serialChange{db, string(key), c.Command.Name, c.Exists})
 }
 
+const notCounted = "not counted"
+
 func (c *serialCall) format(r *step.Reply, body []byte) string {
 	if c.in.Op == step.OpListRange {
 		return joinMatching(listedNames(body), strings.TrimPrefix(c.line, "keys "))
@@ -69,6 +83,15 @@ func (c *serialCall) format(r *step.Reply, body []byte) string {
 	}
 	if r.Code == step.ReplyTurn {
 		return "turn"
+	}
+	if r.Code == step.ReplyCount {
+		if wire.HasPartition(body, c.in.Partition) {
+			return notCounted
+		}
+		return fmt.Sprint(r.N)
+	}
+	if _, isAdmin := serialAdminRequests[c.line]; isAdmin {
+		return fmt.Sprint("a reply of type ", r.Code, " ", r.Text)
 	}
 	return formatAnswer(r, body)
 }
@@ -87,15 +110,43 @@ func (c *serialCall) precedes(d *serialCall) bool {
 		return pipelined
 	case d.in.Op == step.OpTurn && c.ended.event < d.ended.event: // a message takes effect with the reply
 		return true
-	case c.in.Op == step.OpList:
+	case c.in.Op == step.OpList, c.in.Op == step.OpCount:
 		return false
+	case d.in.Op == step.OpList, d.in.Op == step.OpCount: // they join no queue, so they may pass c's pipeline
+		return pipelined || c.isReceivedBefore(d.sent)
 	}
 	gone := c.closed != 0 && c.closed < d.sent.event && !c.in.Ordered // which may follow a turn that has no reply yet
+	fenced := c.killed != 0 && c.killed < d.sent.event && c.queuesWith(d)
 	// A write that its own transaction has flushed is not stored, so later writes do not wait for its reply.
 	ordered := d.outcome == callExecuted && !strings.Contains(d.line, "flushdb")
 	announced := ordered && c.ended.event < d.ended.event && slices.ContainsFunc(c.changes, d.changesKey)
-	return pipelined || gone || announced || c.ended.event < d.sent.event
+	return pipelined || gone || fenced || announced || c.ended.event < d.sent.event
 }
+
+// isReceivedBefore reports whether c's client had the reply at a moment. The front end sends replies in order.
+func (c *serialCall) isReceivedBefore(at serialMoment) bool {
+	return c == nil || c.ended.event < at.event && c.previous.isReceivedBefore(at)
+}
+
+// queuesWith reports whether two calls meet in a key queue, or at the gate of a database. A listing, a turn, and a
+// flush in a transaction join no queue.
+func (c *serialCall) queuesWith(d *serialCall) bool {
+	isGated := func(c *serialCall) bool { return c.in.Op == step.OpFlush || c.in.Op == step.OpSwap }
+	ours, theirs := c.queuedKeys(), d.queuedKeys()
+	sharesKey := slices.ContainsFunc(ours, func(key string) bool { return slices.Contains(theirs, key) })
+	return c.in.DB == d.in.DB && (sharesKey || isGated(c) && len(theirs) > 0 || isGated(d) && len(ours) > 0)
+}
+
+var serialKeyNames = regexp.MustCompile(`\bk\d+`)
+
+func (c *serialCall) queuedKeys() []string {
+	if c.in.Op == step.OpList || c.in.Op == step.OpListRange || c.in.Op == step.OpCount {
+		return nil
+	}
+	return serialKeyNames.FindAllString(c.line, -1)
+}
+
+func (c *serialCall) lackedSpace() bool { return c.answer == fault.NoSpace.Text() }
 
 func (c *serialCall) changesKey(of serialChange) bool {
 	if of.command == "del" { // it may have found nothing, and then no client is notified
@@ -119,14 +170,29 @@ func (w *serialTrial) findOrder() *resptest.Core {
 			s.candidates = append(s.candidates, c)
 		}
 	}
+	slices.SortFunc(s.candidates, compareLikelyOrder)
 	return s.extend(w.model, 1<<len(s.candidates)-1)
+}
+
+// compareLikelyOrder makes the search try the order of the replies first, and the calls of unknown outcome last.
+func compareLikelyOrder(a, b *serialCall) int {
+	return cmp.Or(cmp.Compare(a.outcome, b.outcome), cmp.Compare(a.ended.event, b.ended.event))
 }
 
 // constrainsOrder is false for a call that has no effect, and whose answer says nothing about the keys.
 func (w *serialTrial) constrainsOrder(c *serialCall) bool {
+	_, isAdmin := serialAdminRequests[c.line]
 	switch {
-	case c.outcome == callRefused, c.in.Op == step.OpKill, c.in.Op == step.OpSettled:
+	case c.outcome == callRefused, c.in.Op == step.OpKill, c.in.Op == step.OpSettled, isAdmin, c.usesJobs():
 		return false
+	case c.in.Op == step.OpBlocking && c.answer == "nil" && (c.closed != 0 || c.killed != 0):
+		return false // it may have stopped examining its keys, and no client gets the reply
+	case c.in.Watched && c.answer == "nil" && c.client.closed: // its watches have ended with its connection
+		return false
+	case c.in.Watched && c.answer == "nil" && slices.ContainsFunc(w.calls, (*serialCall).lackedSpace):
+		return false // a write touches the watches of its key before the servers' capacity is checked
+	case c.in.Op == step.OpCount: // it may see a part of a transaction
+		return c.answer != notCounted && !w.restarted && w.hasOwnPartition(c.in.Key)
 	case c.in.Op == step.OpTurn:
 		return c.outcome == callExecuted
 	case c.in.Op == step.OpList, c.in.Op == step.OpListRange, c.in.Watched && c.answer == "nil":
@@ -227,7 +293,13 @@ func (s *orderSearch) overwrittenBy(c *serialCall) (calls uint64) {
 // checkSuccess checks the rules that must hold at the moment of a successful reply.
 func (w *serialTrial) checkSuccess(c *serialCall, r *step.Reply) {
 	timedOut := c.in.Op == step.OpBlocking && c.answer == "nil"
-	if timedOut && !c.starved {
+	if request, isAdmin := serialAdminRequests[c.line]; isAdmin {
+		if r.Code != request.reply && !w.faulty {
+			w.t.Fatalf("call %d has a reply of the wrong type", r.Tag)
+		}
+		return
+	}
+	if timedOut && !c.starved && !c.unblocked {
 		timeout := c.in.Statements[0].Args[0].N
 		if timeout == 0 || c.ended.millis-c.sent.millis < timeout {
 			w.t.Fatalf("call %d has timed out early", r.Tag)
@@ -262,17 +334,31 @@ func (w *serialTrial) checkSuccess(c *serialCall, r *step.Reply) {
 	}
 }
 
+// hasLockBehind reports whether a transaction on the key of c was sent while c was pending.
+func (w *serialTrial) hasLockBehind(c *serialCall) bool {
+	return slices.ContainsFunc(w.calls, func(d *serialCall) bool {
+		isTransaction := d.in.Op == step.OpMultiKey || d.in.Op == step.OpExec
+		return isTransaction && c.sent.event < d.sent.event && d.sent.event < c.ended.event && c.queuesWith(d)
+	})
+}
+
 // checkReplyOrder checks the rules about two calls that a serial order does not express.
 func (w *serialTrial) checkReplyOrder(earlier, later *serialCall) {
+	if earlier.dropped && earlier.client == later.client && len(later.changes) > 0 && !w.faulty && !earlier.in.Ordered {
+		w.t.Fatalf("call %d has written, although the kill has dropped call %d", later.in.Tag, earlier.in.Tag)
+	}
 	if earlier.outcome != callExecuted || later.outcome != callExecuted {
 		return
 	}
 	overtaken := later.ended.event < earlier.ended.event
 	publish := strings.HasSuffix(earlier.line, "publish") && strings.HasSuffix(later.line, "publish")
-	samePop := earlier.line == later.line && strings.HasPrefix(later.line, "brpop")
+	samePop := earlier.line == later.line && strings.HasPrefix(later.line, "brpop") && !later.usesJobs() // those may be paused
 	passesBlocked := earlier.setup && earlier.starved && later.line == "rpop "+strings.Fields(earlier.line)[1]
+	if passesBlocked && strings.HasPrefix(earlier.line, "brpoplpush") && w.hasLockBehind(later) {
+		return // a move passes no transaction in the key's queue, and so no command ahead of one
+	}
 	switch {
-	case overtaken && later.in.Op == step.OpSettled:
+	case overtaken && later.in.Op == step.OpSettled && earlier.in.Op < step.OpServers:
 		w.t.Fatalf("the barrier %d has not waited for call %d", later.in.Tag, earlier.in.Tag)
 	case overtaken && publish && earlier.in.Conn == later.in.Conn:
 		w.t.Fatalf("the message of call %d precedes that of call %d", later.in.Tag, earlier.in.Tag)

@@ -3,6 +3,7 @@ package sim
 import (
 	"flag"
 	"fmt"
+	"math"
 	"slices"
 	"testing"
 
@@ -18,6 +19,7 @@ type serialMix struct {
 	worlds    int
 	setup     string   // the client that starts each trial, if any
 	clients   []string // a trial draws a few of them
+	obstacles []string // if set, clients queue behind one of these, and some leave again: see lineUpClients
 	reads     []string // commands on K whose replies determine its whole state
 	faults    []string // if set, each trial has some of these, and no others
 	configure func(*step.Config)
@@ -130,6 +132,33 @@ var serialMixes = []serialMix{
 			"xread block 0 streams K 0", "xread block 0 streams K L 0 0", "xread block 30 streams K 0", "xadd K 1-* f N", "xadd K 1-* f N",
 			"xreadgroup group g c count 1 block 0 streams K NEW", "xreadgroup group g d count 1 block 0 streams K L NEW NEW",
 			"xadd K 1-* f N ; xadd L 1-* f N ; xadd K 1-* f F", "xgroup setid K g 0", "xgroup destroy K g", "del K", "flushdb"}},
+	{name: "killed in a queue", worlds: 12, reads: []string{"get K", "@1 get K"}, obstacles: []string{
+		"open : incr K , slice , slice , get L", "open K : slice , slice , incr K", "closed K L : incr K , slice , slice",
+		"open : keys , slice , slice , incr K", "closed K : slice , slice , incr K | flushdb", "mset K N L N | swapdb"}, clients: []string{
+		"incr K", "incr K", "get K", "set K N", "incr K | incr K | incr K", "incr K | incr L", "incr L | get K", "mset K N L N",
+		"open : incr L , incr K", "incr K | turn | incr L", "watch K > multi incr L", "watch K L > multi incr M", "flushdb"}},
+	{name: "leaving waiters", worlds: 6, setup: "del K L M", reads: []string{"lrange K 0 -1"},
+		obstacles: []string{"brpop K 0", "brpoplpush K L 0", "open : llen K , slice , slice , lpush K 1 2"}, clients: []string{
+			"brpop K 0", "brpop K 0", "brpop L K 0", "brpop K 0.03", "brpoplpush K L 0", "lpush K N", "lpush K N F", "rpop K"}},
+	{name: "leaving readers", worlds: 3, setup: "del K L M ; xgroup create K g 0 mkstream", reads: []string{"xrange K - +"},
+		obstacles: []string{"xread block 0 streams K 0"}, clients: []string{
+			"xread block 0 streams K 0", "xread block 0 streams L K 0 0", "xreadgroup group g c count 1 block 0 streams K NEW", "xadd K 1-* f N"}},
+	{name: "jobs", worlds: 10, setup: "lpush jobs J J J J J", reads: serialGet, refuses: true, clients: []string{
+		"rpop jobs | rpop jobs | rpop jobs", "rpop jobs > rpop jobs 2 > rpop jobs", "brpop jobs 0 > brpop jobs 0 > brpop jobs 0.03",
+		"brpop jobs 0", "lpush jobs J J", "lpush jobs J | rpop jobs", "incr K | rpop jobs | incr L", "incr K | turn | brpop jobs 0.03 > turn",
+		"open : llen jobs , slice , slice", "mset K N L N"}},
+	{name: "snapshots", worlds: 4, setup: "del K L ; rpush K MANY ; rpush L MANY", reads: []string{"lrange K 0 -1"}, clients: []string{
+		"lrange K 0 -1", "lrange K 0 -1 | lrange L 0 -1 | lrange K 5 30", "lrange K 0 -1 | rpush K MANY | ltrim K -40 -1 | lrange K 0 -1",
+		"del K ; rpush K MANY", "lset K F N", "rename K L", "del K"},
+		configure: func(c *step.Config) { c.Trees.StreamBytes, c.Trees.SmallBytes = 100, 0 }},
+	{name: "slow transfers", worlds: 3, faults: []string{"stalled transfers", "slow link"}, reads: serialGet, clients: []string{
+		"set K X", "set K X | set L Y | set M X", "get K", "del K"},
+		configure: func(c *step.Config) { c.HotBytes, c.SlowMisses = 0, math.MaxInt }}, // a relapse can outlast healingMillis
+	{name: "operators", worlds: 8, reads: serialGet, clients: []string{
+		"why", "servers | keyspace", "set x N | converged | why", "scrub | resizing", "record loss > accept loss", "upgrade",
+		"dump > read dump", "counted K", "counted K", "set K N", "del K", "mset K N L N", "open : incr K , slice , incr L", "flushdb"}},
+	{name: "leaving dumps", worlds: 1, reads: serialGet, obstacles: []string{"dump"}, clients: []string{
+		"dump > read dump", "dump > get K > dump > read dump", "incr K"}},
 	{name: "new keys", worlds: 24, reads: serialGet, newKeys: true, clients: slices.Concat(serialPlain, []string{
 		"set K N", "mget K L > set M N", "open : get K , else , set L N", "exists K L > set K N > get K"})},
 }
@@ -137,16 +166,22 @@ var serialMixes = []serialMix{
 // A bug in the commit path needs a few particular requests, and often a fault between two syncs. So this test
 // runs many short histories (serial_trial_test.go). Caches, reruns, batching and faults must be invisible: the
 // replies and notifications are those of some serial order in a model (serial_order_test.go). Each request must
-// end, and leave nothing behind. A subtest is one world, and -run repeats it.
+// end, and leave nothing behind. A subtest is one world, and -run repeats it. Together the worlds must send every
+// input of the core (serial_inputs_test.go).
 func TestRepliesMatchASerialOrder(t *testing.T) {
 	const trialsPerWorld = 25
+	var sent sentInputs
+	skippedWorlds := 0
 	for _, mix := range serialMixes {
+		skippedWorlds += mix.worlds * *serialFactor
 		t.Run(mix.name, func(t *testing.T) {
 			failures := 0
 			for seed := 0; seed < mix.worlds**serialFactor && failures < 3; seed++ {
 				passed := t.Run(fmt.Sprint(seed), func(t *testing.T) {
 					w := newSerialWorld(t, &mix, seed)
 					defer w.Close()
+					skippedWorlds--
+					w.OnInputs = sent.record
 					for range trialsPerWorld {
 						w.runTrial()
 					}
@@ -156,5 +191,8 @@ func TestRepliesMatchASerialOrder(t *testing.T) {
 				}
 			}
 		})
+	}
+	if skippedWorlds == 0 {
+		sent.requireAll(t)
 	}
 }

@@ -22,6 +22,7 @@ type serialTrial struct {
 	clients  []*serialClient
 	calls    []*serialCall
 	listings serialListings
+	jobs     serialJobs
 	log      []string
 	expiry   int64 // the wall time at which keys expire, or 0
 
@@ -36,6 +37,8 @@ type serialClient struct {
 	pipelines []string // that it has yet to send
 	last      *serialCall
 	ordered   bool // see step.Input.Ordered
+	killed    bool // the core has had step.InClientKilled
+	closed    bool // the core has had step.InClientClosed
 }
 
 // The most time for which a healthy store may keep a request waiting, apart from time slices. Without faults,
@@ -64,7 +67,9 @@ func (world *serialWorld) runTrial() {
 	w.endWaits()
 	w.Pass(w.expiry - w.now.Wall)
 	w.readKeys()
+	w.confirmSomeJobs()
 	w.awaitIdle()
+	w.checkJobs()
 	for i, later := range w.calls {
 		for _, earlier := range w.calls[:i] {
 			w.checkReplyOrder(earlier, later)
@@ -109,7 +114,13 @@ func (w *serialTrial) runSchedule() {
 	add(w.advanceServers, 0, 3, 6)
 	add(w.advanceClock, 0, 1, 2)
 	add(w.continueClients, 2)
-	add(w.interruptClient, 0, 0, 0, 1)
+	add(w.interruptWaits, 0, 0, 0, 1)
+	add(w.disconnectClient, 0, 0, 0, 1)
+	add(func() { w.reportJournalSpace(drawOne(w.rng, 0, w.Config.JournalRoom)) }, 0, 0, 0, 0, 0, 0, 0, 1)
+	if w.mix.hasJobs() {
+		add(w.confirmJob, 1, 3)
+		add(w.togglePause, 0, 1)
+	}
 	faults := drawOne(w.rng, 0, 0, 1, 1, 1, 2, 3)
 	if w.mix.newKeys {
 		faults = 0
@@ -119,7 +130,12 @@ func (w *serialTrial) runSchedule() {
 	}
 	lockstep := w.rng.IntN(3) == 0 && !w.mix.newKeys // only the journal delays requests
 	pace := drawOne(w.rng, 2, 5, 10)
-	for clients := 3 + w.rng.IntN(4); clients+faults > 0; {
+	clients := 3 + w.rng.IntN(4)
+	if w.mix.obstacles != nil {
+		w.lineUpClients()
+		clients = 1 + w.rng.IntN(2)
+	}
+	for clients+faults > 0 {
 		if faults > 0 && (clients == 0 || w.rng.IntN(8) < 2*faults-1) {
 			w.injectFault()
 			faults--
@@ -176,18 +192,10 @@ func (w *serialTrial) advanceClock() {
 	}
 }
 
-// interruptClient ends a client's wait, if it has one.
-func (w *serialTrial) interruptClient() {
-	for _, c := range w.clients {
-		if c.last.outcome == callPending && c.last.in.Op == step.OpBlocking && w.rng.IntN(3) == 0 {
-			kind := drawOne(w.rng, step.InClientClosed, step.InCancelWait)
-			at := w.note("the client of call %d ends its input (%d)", c.last.in.Tag, kind)
-			if kind == step.InClientClosed && c.last.closed == 0 {
-				c.last.closed = at.event
-			}
-			w.Router.Step(step.Input{Kind: kind, Conn: c.conn})
-		}
-	}
+// reportJournalSpace says that the journal's disk is nearly full, or no longer is. That fails no request.
+func (w *serialTrial) reportJournalSpace(free int64) {
+	w.note("the journal's disk has %d free bytes", free)
+	w.Router.Step(step.Input{Kind: step.InJournalSpace, Args: command.Args{N: free}})
 }
 
 func (w *serialTrial) injectFault() {
@@ -230,6 +238,11 @@ func (w *serialTrial) injectFault() {
 	case "hang":
 		s.HoldOut = true
 		w.Pass(drawOne(w.rng, w.Config.DeadlineMillis, w.Config.AwayMillis) + 2*step.TickInterval)
+	case "stalled transfers":
+		s.HoldLarge = true
+		w.Pass(drawOne(w.rng, w.Config.DeadlineMillis, w.Config.AwayMillis) + 2*step.TickInterval)
+	case "slow link":
+		s.SetNetworkFaults(NetworkFaults{}, NetworkFaults{Until: w.now.Mono/1e6 + calmMillis, PerTick: wire.LargeValue})
 	case "full disks":
 		for _, s := range w.Servers[s.number:] {
 			s.Disk.Capacity = drawOne(w.rng, wire.CapacityLow, wire.CapacityFull)
@@ -270,12 +283,14 @@ func (w *serialTrial) heal() {
 		must(w.Router.Reopen())
 	}
 	for _, s := range w.Servers {
-		s.HoldOut, s.Disk.Capacity = false, wire.CapacityAvailable
+		s.HoldOut, s.HoldLarge, s.Disk.Capacity = false, false, wire.CapacityAvailable
 		s.ClearRefusal()
 		if !s.Alive() {
 			must(s.Start())
 		}
 	}
+	w.Router.Step(step.Input{Kind: step.InJournalSpace, Args: command.Args{N: w.Config.JournalRoom}})
+	w.resumeJobs()
 	w.awaitReplies()
 	if w.faulty {
 		w.await(func() error {
@@ -298,7 +313,8 @@ func (w *serialTrial) await(check func() error) {
 		if err == nil {
 			return
 		}
-		if !w.faulty && !w.mix.refuses && !w.swaps() && !w.Router.Vitals().Slicing {
+		hasWorkLeft := w.Router.Vitals().Slicing || w.Router.effects.TickAt <= w.now.Mono+1e6
+		if !w.faulty && !w.mix.refuses && !w.swaps() && !hasWorkLeft {
 			idle += step.TickInterval
 		}
 		if idle > calmMillis || w.now.Wall-start > healingMillis {
@@ -316,6 +332,7 @@ func (w *serialTrial) awaitReplies() {
 	w.await(func() error {
 		w.continueClients()
 		w.finishListings()
+		w.finishSnapshots()
 		for _, c := range w.calls {
 			mayBlock := c.in.Op == step.OpBlocking && c.in.Statements[0].Args[0].N == 0 && !c.starved
 			if c.outcome == callPending && !mayBlock {
@@ -368,7 +385,10 @@ func (w *serialTrial) readKeys() {
 func (w *serialTrial) awaitIdle() {
 	var inputs []step.Input
 	for _, c := range w.clients {
-		inputs = append(inputs, step.Input{Kind: step.InClientClosed, Conn: c.conn})
+		if !c.closed {
+			inputs = append(inputs, step.Input{Kind: step.InClientClosed, Conn: c.conn})
+		}
+		c.closed, c.pipelines = true, nil
 	}
 	if w.Router.Vitals().Suspects && w.rng.IntN(2) == 0 {
 		inputs = append(inputs, step.Input{Kind: step.InSweep})
@@ -400,8 +420,9 @@ func (w *serialTrial) startClient(text string) {
 // continueClients sends the requests that have waited for a reply. A client gives up after an error.
 func (w *serialTrial) continueClients() {
 	w.continueListings()
+	w.continueSnapshots()
 	for _, c := range w.clients {
-		for len(c.pipelines) > 0 && c.last.closed == 0 && (c.last.outcome == callExecuted || c.last.staged) {
+		for len(c.pipelines) > 0 && (c.last.outcome == callExecuted || c.last.staged) {
 			w.sendPipeline(c)
 		}
 	}
@@ -412,7 +433,7 @@ func (w *serialTrial) sendPipeline(client *serialClient) {
 	grouped := client.ordered && w.rng.IntN(4) > 0
 	for line := range strings.SplitSeq(client.pipelines[0], " | ") {
 		w.tag++
-		c := &serialCall{line: line, in: w.parseRequest(line), sent: w.note("call %d of client %d: %.100s", w.tag, client.conn, line)}
+		c := &serialCall{client: client, previous: client.last, line: line, in: w.parseRequest(line), sent: w.note("call %d of client %d: %.100s", w.tag, client.conn, line)}
 		c.in.Kind, c.in.Conn, c.in.Tag = step.InRequest, client.conn, w.tag
 		c.in.Ordered, c.in.Grouped = client.ordered, grouped
 		if strings.HasPrefix(line, "watch") {
@@ -456,6 +477,17 @@ func (w *serialTrial) recordReply(r step.Reply, body []byte) {
 	if c.outcome != callPending {
 		w.t.Fatalf("call %d has a second reply", r.Tag)
 	}
+	if c.client.closed {
+		w.Router.Enqueue(step.Input{Kind: step.InClientClosed, Conn: r.Conn})
+	}
+	if r.Snapshot != 0 {
+		w.startSnapshot(c, &r)
+		return
+	}
+	if c.snapshot != nil {
+		w.recordSlice(c, &r, body)
+		return
+	}
 	if r.Code == step.ReplyStaged {
 		c.staged = true
 		w.note("    %d is staged", r.Tag)
@@ -467,7 +499,8 @@ func (w *serialTrial) recordReply(r step.Reply, body []byte) {
 			c.changes = appendChange(c.changes, change.DB, e.Bytes[change.Key.From:change.Key.To], change.Change)
 		}
 	}
-	expected := r.Code == step.ReplyCancelled || r.Text == errSerialScript
+	c.dropped = c.client.killed && (r.Fault == fault.NotServing || strings.HasPrefix(r.Text, "ERR the client was killed"))
+	expected := r.Code == step.ReplyCancelled || r.Text == errSerialScript || c.dropped
 	switch {
 	case r.Fault == fault.Unknown:
 		w.endCall(c, callUnknown, r.Fault.Text())
@@ -480,6 +513,7 @@ func (w *serialTrial) recordReply(r step.Reply, body []byte) {
 	default:
 		w.endCall(c, callExecuted, c.format(&r, body))
 		w.checkSuccess(c, &r)
+		w.recordDelivery(c, &r)
 	}
 	mayRefuse := w.mix.refuses || c.in.Op == step.OpSwap && w.suspects
 	mayFail := expected || w.faulty && r.Fault != fault.Corrupt || mayRefuse && c.outcome == callRefused

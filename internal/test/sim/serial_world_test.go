@@ -26,6 +26,7 @@ type serialWorld struct {
 	partitions []kv.Partition // of the keys, in both databases
 	pageKeys   int            // the keys that a listing requests at a time
 	keyNumber  int            // of the latest name that chooseKeys has tried
+	jobNumber  int            // of the latest job
 }
 
 func drawOne[T any](rng *rand.Rand, from ...T) T { return from[rng.IntN(len(from))] }
@@ -39,6 +40,7 @@ func newSerialWorld(t *testing.T, mix *serialMix, seed int) *serialWorld {
 	w.harness = newHarness(t, func(c *step.Config) {
 		w.drawConfig(c)
 		c.KnownEmpty = func(_ kv.DB, p kv.Partition) bool { return !written[p] }
+		c.NeverWritten = c.KnownEmpty
 	})
 	w.ShortCounts = seed%4 >= 2
 	w.OnHint = func(p kv.Partition) { written[p] = true }
@@ -81,6 +83,13 @@ func (w *serialWorld) drawConfig(c *step.Config) {
 	if w.mix.configure != nil {
 		w.mix.configure(c)
 	}
+}
+
+// hasOwnPartition reports whether no other of the keys is in the partition of a key.
+func (w *serialWorld) hasOwnPartition(key []byte) bool {
+	return !slices.ContainsFunc(w.keys[:], func(other string) bool {
+		return other != string(key) && kv.HashKey(0, []byte(other)).Partition() == kv.HashKey(0, key).Partition()
+	})
 }
 
 // chooseKeys replaces the keys with unused ones.

@@ -57,6 +57,8 @@ type World struct {
 	// server is about to apply.
 	OnStep  func(*step.Effects)
 	OnWrite func(*replica.Write)
+	// OnInputs is called with the inputs of each step, before the core gets them.
+	OnInputs func([]step.Input)
 	// RouterLevels is what every core is told about the releases of the other routers.
 	RouterLevels step.RouterLevels
 	// OnHint is called with the partition of each hint that a router writes to its journal, or removes.

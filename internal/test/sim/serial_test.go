@@ -137,6 +137,9 @@ var serialMixes = []serialMix{
 		"open : keys , slice , slice , incr K", "closed K : slice , slice , incr K | flushdb", "mset K N L N | swapdb"}, clients: []string{
 		"incr K", "incr K", "get K", "set K N", "incr K | incr K | incr K", "incr K | incr L", "incr L | get K", "mset K N L N",
 		"open : incr L , incr K", "incr K | turn | incr L", "watch K > multi incr L", "watch K L > multi incr M", "flushdb"}},
+	// A script that was killed while it waited for one key must not write another behind a later client.
+	{name: "killed scripts", worlds: 4, reads: serialGet, obstacles: []string{"closed K : slice , slice , incr K"}, clients: []string{
+		"open : incr K , incr L", "open K : slice , incr L | incr M", "incr L", "get L | get M"}},
 	{name: "leaving waiters", worlds: 6, setup: "del K L M", reads: []string{"lrange K 0 -1"},
 		obstacles: []string{"brpop K 0", "brpoplpush K L 0", "open : llen K , slice , slice , lpush K 1 2"}, clients: []string{
 			"brpop K 0", "brpop K 0", "brpop L K 0", "brpop K 0.03", "brpoplpush K L 0", "lpush K N", "lpush K N F", "rpop K"}},

@@ -184,7 +184,8 @@ func TestEveryEventHasASpec(t *testing.T) {
 	}
 }
 
-// A request that outlives its connection may watch a key or open a snapshot, which nothing else would release.
+// A request that outlives its connection may watch a key or open a snapshot, which nothing else would
+// release.
 func TestCloseIsRepeatedAfterALateReply(t *testing.T) {
 	c := newFakeCore()
 	c.react = func(in *step.Input, e *step.Effects) {

@@ -71,7 +71,8 @@ func (m *model) removeClient(id step.ConnID) {
 	}
 }
 
-// Several clients share a few keys and channels. So each removal meets its entry at any position among others.
+// Several clients share a few keys and channels. So each removal meets its entry at any position among
+// others.
 func TestBrokerAgreesWithModel(t *testing.T) {
 	for seed := range uint64(100) {
 		rng := rand.New(rand.NewPCG(seed, 0))

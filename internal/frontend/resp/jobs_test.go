@@ -8,8 +8,8 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/receipt"
 )
 
-// The core replies to a pipeline of pops in every order. Each job reaches the tracker once, when its reply is in
-// the output, wherever it is among the jobs that still wait for an earlier reply.
+// The core replies to a pipeline of pops in every order. Each job reaches the tracker once, when its reply is
+// in the output, wherever it is among the jobs that still wait for an earlier reply.
 func TestJobsAreTakenWithTheirReplies(t *testing.T) {
 	const pops, orders = 4, 4 * 3 * 2
 	for order := range orders {

@@ -419,7 +419,8 @@ func TestScriptBehindBusyScriptIsBusy(t *testing.T) {
 	s.requireIdle()
 }
 
-// A script has read a staged record when the journal fails. The key's newest pending write is then an older one.
+// A script has read a staged record when the journal fails. The key's newest pending write is then an older
+// one.
 func TestScriptOutlivesFailedGroup(t *testing.T) {
 	s := newHarness(t, nil)
 	s.want("OK", "mset a 0 b 0")

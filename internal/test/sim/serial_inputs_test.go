@@ -48,8 +48,8 @@ func (s *sentInputs) requireAll(t *testing.T) {
 	}
 }
 
-// listStepConstants returns the names of an enumeration in package step, by value. It reads the source, so that
-// it knows a new constant at once.
+// listStepConstants returns the names of an enumeration in package step, by value. It reads the source, so
+// that it knows a new constant at once.
 func listStepConstants(t *testing.T, typeName string) (names []string) {
 	file, err := parser.ParseFile(token.NewFileSet(), "../../coord/step/input.go", nil, 0)
 	require.NoError(t, err)

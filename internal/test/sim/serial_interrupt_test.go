@@ -7,9 +7,9 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// This file ends the waits and connections of a trial's clients. Each such event removes items from lists of the
-// core. The client is drawn, so its items are at the front, in the middle or at the end, and the trial's checks
-// apply to all others as before.
+// This file ends the waits and connections of a trial's clients. Each such event removes items from lists of
+// the core. The client is drawn, so its items are at the front, in the middle or at the end, and the trial's
+// checks apply to all others as before.
 
 // lineUpClients queues several clients behind an obstacle, and then makes one or two of them leave.
 func (w *serialTrial) lineUpClients() {
@@ -49,7 +49,8 @@ func (w *serialTrial) unblockClient(c *serialClient) {
 	w.Router.Step(step.Input{Kind: step.InRequest, Op: step.OpUnblock, Args: command.Args{N: int64(c.conn)}})
 }
 
-// disconnectClient kills or closes the connection of a client that has more to send or to receive, if there is one.
+// disconnectClient kills or closes the connection of a client that has more to send or to receive, if there
+// is one.
 func (w *serialTrial) disconnectClient() {
 	active := slices.DeleteFunc(slices.Clone(w.clients), func(c *serialClient) bool {
 		return c.closed || len(c.pipelines) == 0 && len(w.pendingCalls(c)) == 0

@@ -104,8 +104,8 @@ func (w *serialTrial) resumeJobs() {
 	}
 }
 
-// checkJobs empties the queue, after all clients have disconnected. Each job that was pushed must be confirmed or
-// in the queue. Only a fault may repeat one.
+// checkJobs empties the queue, after all clients have disconnected. Each job that was pushed must be
+// confirmed or in the queue. Only a fault may repeat one.
 func (w *serialTrial) checkJobs() {
 	if !w.mix.hasJobs() {
 		return

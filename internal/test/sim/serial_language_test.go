@@ -34,7 +34,8 @@ import (
 //
 // K, L and M are the three keys in any order, N is a number, F and G are fields, T is the trial's time of
 // expiry, and X and Y are large values of one length. WIDE is many absent keys, FIELDS all fields, MANY fills
-// several pages, and NEW is the ID ">". The key "jobs" is a job queue, and each J is a new job (serial_jobs_test.go).
+// several pages, and NEW is the ID ">". The key "jobs" is a job queue, and each J is a new job
+// (serial_jobs_test.go).
 
 const serialFields = 40
 

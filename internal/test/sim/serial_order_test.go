@@ -123,13 +123,14 @@ func (c *serialCall) precedes(d *serialCall) bool {
 	return pipelined || gone || fenced || announced || c.ended.event < d.sent.event
 }
 
-// isReceivedBefore reports whether c's client had the reply at a moment. The front end sends replies in order.
+// isReceivedBefore reports whether c's client had the reply at a moment. The front end sends replies in
+// order.
 func (c *serialCall) isReceivedBefore(at serialMoment) bool {
 	return c == nil || c.ended.event < at.event && c.previous.isReceivedBefore(at)
 }
 
-// queuesWith reports whether two calls meet in a key queue, or at the gate of a database. A listing, a turn, and a
-// flush in a transaction join no queue.
+// queuesWith reports whether two calls meet in a key queue, or at the gate of a database. A listing, a turn,
+// and a flush in a transaction join no queue.
 func (c *serialCall) queuesWith(d *serialCall) bool {
 	isGated := func(c *serialCall) bool { return c.in.Op == step.OpFlush || c.in.Op == step.OpSwap }
 	ours, theirs := c.queuedKeys(), d.queuedKeys()
@@ -174,7 +175,8 @@ func (w *serialTrial) findOrder() *resptest.Core {
 	return s.extend(w.model, 1<<len(s.candidates)-1)
 }
 
-// compareLikelyOrder makes the search try the order of the replies first, and the calls of unknown outcome last.
+// compareLikelyOrder makes the search try the order of the replies first, and the calls of unknown outcome
+// last.
 func compareLikelyOrder(a, b *serialCall) int {
 	return cmp.Or(cmp.Compare(a.outcome, b.outcome), cmp.Compare(a.ended.event, b.ended.event))
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-// serialSnapshot is a long reply that its client reads in slices, while other clients change the key. The call
-// takes effect before its first reply, and its answer is all slices together.
+// serialSnapshot is a long reply that its client reads in slices, while other clients change the key. The
+// call takes effect before its first reply, and its answer is all slices together.
 type serialSnapshot struct {
 	first    step.Reply
 	openedAt serialMoment

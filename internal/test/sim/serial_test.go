@@ -169,8 +169,8 @@ var serialMixes = []serialMix{
 // A bug in the commit path needs a few particular requests, and often a fault between two syncs. So this test
 // runs many short histories (serial_trial_test.go). Caches, reruns, batching and faults must be invisible: the
 // replies and notifications are those of some serial order in a model (serial_order_test.go). Each request must
-// end, and leave nothing behind. A subtest is one world, and -run repeats it. Together the worlds must send every
-// input of the core (serial_inputs_test.go).
+// end, and leave nothing behind. A subtest is one world, and -run repeats it. Together the worlds must send
+// every input of the core (serial_inputs_test.go).
 func TestRepliesMatchASerialOrder(t *testing.T) {
 	const trialsPerWorld = 25
 	var sent sentInputs

@@ -194,7 +194,7 @@ func TestSpoolOutlastsTheStore(t *testing.T) {
 func TestLostSpoolNeedsNoBase(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
-	s.cfg.StopTimeout = time.Millisecond
+	s.cfg.StopTimeout = time.Millisecond //lint:duration the stop must time out
 	p := s.start().await("base is complete")
 	base := latest(t, s.bucket).Base()
 	s.bucket.down.Store(true)

@@ -138,10 +138,11 @@ section_processes() {
 
 # Tests that depend on real time, and those whose own filter of syncs nosync would override, one at a time.
 section_serial() {
-	local alone=(-p 1 -parallel 1) timed status=0
+	local alone=(-p 1 -parallel 1) status=0
 	share_binaries
-	timed=$(with_tests timing || true) # there may be none
-	[ -z "$timed" ] || gotest "${alone[@]}" -run "$(tests timing)" $timed || status=1
+	if grep -q '^timing ' <<<"$directives"; then
+		gotest "${alone[@]}" -run "$(tests timing)" $(with_tests timing) || status=1
+	fi
 	"${go_test[@]}" -count=1 "${alone[@]}" -run "$(tests syncs)" $(with_tests syncs) || status=1
 	return "$status"
 }

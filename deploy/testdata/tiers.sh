@@ -14,8 +14,6 @@ git grep -A1 '^//test:' -- '*_test.go' | sed -nE 's,(.*)/[^/]*-func (Test[[:alnu
 git ls-files '*_test.go' '*/doc.go' '*/main.go' deploy/test.sh .ci/run | tar -c -T - | tar -x -C "$FAKES"
 cd "$FAKES"
 mkdir bin
-printf '//test:timing\nfunc TestOfRealTime(t *testing.T) {}\n' >internal/kv/timing_test.go
-echo ./internal/kv TestOfRealTime >>declared
 
 # The fake logs its command line, and fails if that equals $FAIL.
 cat >bin/go <<'FAKE'
@@ -39,6 +37,11 @@ PATH=$FAKES/bin:$PATH
 
 status=0
 fail() { echo "$*" >&2; status=1; }
+
+deploy/test.sh serial >/dev/null
+! grep -F ' -run ^()$ ' log >&2 || fail "a directive that no test has links every package"
+printf '//test:timing\nfunc TestOfRealTime(t *testing.T) {}\n' >internal/kv/timing_test.go
+echo ./internal/kv TestOfRealTime >>declared
 
 deploy/test.sh unit integration compat sim e2e >in-tiers
 .ci/run | sed 's,^make test$,deploy/test.sh unit,' >in-ci

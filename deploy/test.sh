@@ -136,7 +136,7 @@ section_processes() {
 	gotest "${parallel[@]}" -skip "$(tests "$serial")" $(marked processes)
 }
 
-# Tests that depend on real time, and those whose own filter of syncs nosync would override, one at a time.
+# Tests that depend on real time or on real syncs, one at a time.
 section_serial() {
 	local alone=(-p 1 -parallel 1) status=0
 	share_binaries

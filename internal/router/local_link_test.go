@@ -62,7 +62,8 @@ func TestLocalServersUnderLoad(t *testing.T) {
 	r := startReal(t, cfg)
 	var servers []*server.Server
 	for n := range placement.Server(3) {
-		c := server.Config{FS: vfs.NewMem(), Connect: r.ConnectLocal, Server: config.Server{Number: n, Data: "data", Memory: 64 << 20}}
+		// In memory, the preallocation of a segment takes the race detector seconds, and stalls the servers.
+		c := server.Config{Connect: r.ConnectLocal, Server: config.Server{Number: n, Data: t.TempDir(), Memory: 64 << 20}}
 		if n == 2 {
 			c.Connect, c.Router = nil, r.ServersAddr()
 		}
@@ -86,7 +87,8 @@ func TestLocalServersUnderLoad(t *testing.T) {
 				set, _ := w.do(t, step.Input{Cmd: command.Set, Key: key, Args: command.Args{Value: []byte(value)}})
 				get, body := w.do(t, step.Input{Cmd: command.Get, Key: key})
 				if set.Code != command.OK || body != value {
-					t.Errorf("key %s: SET gives code %d, and GET code %d with %d bytes", key, set.Code, get.Code, len(body))
+					t.Errorf("round %d, key %s: SET gives code %d, and GET code %d with %d bytes; faults %d and %d",
+						i, key, set.Code, get.Code, len(body), set.Fault, get.Fault)
 				}
 			}
 		})

@@ -183,7 +183,7 @@ func (l *serverLink) serveLocal() {
 }
 
 // Gather implements netpoll.Handler. It adds the received frames to the batch.
-func (l *serverLink) Gather(t *netpoll.Batch) {
+func (l *serverLink) Gather(t *netpoll.Batch, _ netpoll.Input) {
 	if len(l.frames) == 0 && l.err == nil {
 		if l.frames, l.err = l.in.Next(); l.err == netpoll.ErrAgain {
 			l.err = nil
@@ -208,7 +208,7 @@ func (l *serverLink) takeFrames(inputs []step.Input) []step.Input {
 }
 
 // NextAction implements netpoll.Handler.
-func (l *serverLink) NextAction() netpoll.Action {
+func (l *serverLink) NextAction(*netpoll.WriteBatch) netpoll.Action {
 	if l.admitted.Load() {
 		l.in.Admit()
 	}
@@ -248,7 +248,7 @@ func (e *linkClose) execute() {
 		e.link.reason.Store(&reason)
 	}
 	if e.finish {
-		e.link.out.Finish(lingerTimeout)
+		e.link.out.FinishWithin(lingerTimeout)
 		return
 	}
 	e.link.out.Close()
@@ -321,7 +321,7 @@ func (p *serverPort) closeLinks() {
 		if p.fatal.isSet() {
 			l.out.Close()
 		} else {
-			l.out.Finish(lingerTimeout)
+			l.out.FinishWithin(lingerTimeout)
 		}
 	}
 }

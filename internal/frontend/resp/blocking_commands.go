@@ -21,13 +21,12 @@ const (
 // MayBlock reports whether the latest command is a blocking one that has no result yet.
 func (s *Session) MayBlock() bool { return s.client.wait != notWaiting }
 
-// Blocked reports whether such a command is the only pending one. The caller should keep reading the client's
-// input, and pass it to Buffer or call End.
+// Blocked reports whether such a command is the only pending one.
 func (s *Session) Blocked() bool { return s.MayBlock() && s.replies.head == s.requests.seq }
 
 // mustCancelWait reports whether a blocking command waits although the session is ending.
 func (s *Session) mustCancelWait() bool {
-	return s.client.wait == waiting && s.Blocked() && (s.ended || s.client.quitting)
+	return s.client.wait == waiting && s.Blocked() && (s.left || s.client.quitting)
 }
 
 // cancelWait tells the core to end the wait.

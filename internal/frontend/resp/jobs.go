@@ -58,6 +58,13 @@ func (j *jobState) noteError(prefix []byte) {
 	}
 }
 
+// noteDropped handles a command that never runs, because its client has left while it was held.
+func (j *jobState) noteDropped() {
+	if j.move == moving {
+		j.move = moveRefused
+	}
+}
+
 // RefusedMove reports whether the store has refused a command since a script took a job. If that job is
 // unconfirmed, the caller must end the connection, which returns it.
 func (s *Session) RefusedMove() bool { return s.client.jobs.move == moveRefused }
@@ -132,13 +139,13 @@ func (s *Session) HasBufferedCommands() bool { return s.parked }
 // HoldPops precedes a planned stop. The next pop from a job queue never runs, nor does any command behind it.
 func (s *Session) HoldPops() { s.client.jobs.held = true }
 
-// HoldsPop reports whether such a pop has arrived. The caller should keep reading, as for Blocked.
-func (s *Session) HoldsPop() bool { return s.dispatcher.wait == waitStop }
+// holdsPop reports whether such a pop has arrived.
+func (s *Session) holdsPop() bool { return s.dispatcher.wait == waitStop }
 
 // QuitAtHeldPop ends the session once it holds a pop, now or later.
 func (s *Session) QuitAtHeldPop() {
 	s.client.jobs.quits = true
-	if s.HoldsPop() {
+	if s.holdsPop() {
 		s.Quit()
 	}
 }

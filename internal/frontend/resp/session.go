@@ -25,7 +25,8 @@ type Session struct {
 	stats      statsRecorder
 
 	parked bool // parsing stopped before the end of the input
-	ended  bool // the client has closed its side; close once all input is executed and replied to
+	left   bool // the client has closed its side, so no command waits for others
+	ended  bool // and all its input has arrived; close once that is executed and replied to
 }
 
 // New returns the session of a connection. All sessions of a listener share limits and host.
@@ -57,8 +58,7 @@ func (s *Session) Feed(data []byte, in []step.Input) []step.Input {
 	return s.requests.takeBatch()
 }
 
-// Buffer stores data for a later Resume, even if the session is Full. It must not be called while
-// InMultiRound reports true.
+// Buffer stores data for a later Resume, even if the session is Full.
 func (s *Session) Buffer(data []byte) {
 	s.input.append(data, s.parser.argumentEnd())
 	s.parked = true
@@ -115,15 +115,49 @@ func (s *Session) Sent() {
 
 // Closing reports whether the connection must be closed once Out is sent.
 func (s *Session) Closing() bool {
-	return s.replies.truncated || s.replies.len() == 0 && (s.client.quitting || s.ended && (!s.parked || s.HoldsPop()))
+	return s.replies.truncated || s.replies.len() == 0 && (s.client.quitting || s.ended && !s.parked)
 }
 
 // Quit makes the session reply to its pending commands and read no more input.
 func (s *Session) Quit() { s.client.quitting = true }
 
-// End records that the client will send no more input. The session closes once it has executed and
-// replied to all commands received.
-func (s *Session) End() { s.ended = true }
+// Quitting reports whether the session starts no more commands.
+func (s *Session) Quitting() bool { return s.client.quitting }
+
+// AwaitsOthers reports whether a command waits for an element, or for the end of a pause or a stop. The caller
+// must then watch for the end of the client's input, and call Leave or End.
+func (s *Session) AwaitsOthers() bool { return s.Blocked() || s.holdsCommand() }
+
+// holdsCommand reports whether a pause or a stop keeps the next command from starting.
+func (s *Session) holdsCommand() bool {
+	d := &s.dispatcher
+	return d.wait == waitStop || d.wait == waitPause && d.stillWaiting()
+}
+
+// Leave records that the client has closed its side, although more of its input may follow. From now on, a command
+// that would wait for others ends the session instead: it takes nothing, and neither it nor a later one runs.
+func (s *Session) Leave() {
+	s.left = true
+	s.dropHeldCommands()
+}
+
+// HasLeft reports whether Leave or End was called.
+func (s *Session) HasLeft() bool { return s.left }
+
+// End is Leave after the client's last input. The session closes once it has executed and replied to all
+// commands received.
+func (s *Session) End() {
+	s.ended = true
+	s.Leave()
+}
+
+func (s *Session) dropHeldCommands() {
+	if !s.left || !s.holdsCommand() {
+		return
+	}
+	s.client.quitting, s.parked = true, false
+	s.client.jobs.noteDropped()
+}
 
 // HasPartialCommand reports whether the input ends in the middle of a command.
 func (s *Session) HasPartialCommand() bool {
@@ -188,7 +222,7 @@ func (s *Session) AwaitsExec() bool {
 // State returns a snapshot of the session for CLIENT LIST.
 func (s *Session) State() State {
 	st := s.client.State
-	st.Paused, st.Blocked = s.dispatcher.wait == waitPause || s.HoldsPop(), s.Blocked()
+	st.Paused, st.Blocked = s.dispatcher.wait == waitPause || s.holdsPop(), s.Blocked()
 	st.InputBytes = len(s.input.unparsed())
 	return st
 }
@@ -253,6 +287,7 @@ func (s *Session) parse(b []byte) int {
 		from += s.parser.pos
 		s.parser.reset()
 	}
+	s.dropHeldCommands()
 	if s.client.quitting {
 		return len(b)
 	}

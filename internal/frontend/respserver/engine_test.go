@@ -150,7 +150,6 @@ func startLoops(t testing.TB, submit func([]step.Input)) (loops []*netpoll.Loop,
 	for range 2 {
 		l, err := netpoll.New()
 		require.NoError(t, err)
-		l.TakeOverWrites()
 		loops = append(loops, l)
 		running.Go(func() { l.Run(submit) })
 	}

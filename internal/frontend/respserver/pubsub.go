@@ -149,7 +149,6 @@ func (s *Server) Deliver() {
 		c.collect()
 	}
 	for _, c := range to { // collect for all before the first write: the sender may be among them
-		c.socket.StopHandover()
 		c.write()
 	}
 	h.recipients.Lock()

@@ -62,12 +62,10 @@ func TestPopConfirmsAJobBeforeItsWriteReturns(t *testing.T) {
 	})
 	dial(t, s).expect("LPUSH q j", ":1")
 	producer := s.connections()[0].socket
-	producer.StopHandover()
 	conn := tls.Client(require.Dial(t, s.TLSAddr().String()), &tls.Config{InsecureSkipVerify: true})
 	worker := newTestClient(t, conn)
 	worker.expect("PING", "+PONG")
 	c := popJob(e, worker)
-	c.socket.StopHandover()
 
 	var batch netpoll.WriteBatch // it makes all writes before it reports the first
 	batch.Add(producer, []byte("+OK\r\n"), writerFunc(func() {

@@ -61,6 +61,9 @@ func (c *Conn) measureStall(now int64) (st stall) {
 	unread, unsent := c.out.Pending(), c.mu.session.HasPartialCommand() && !c.awaitsRouterLocked()
 	if c.delaysOutputLocked() {
 		unread = 0
+	} else if c.mu.finished {
+		unread += c.socket.UnsentBytes()
+		c.socket.Wake() // no event reports that the kernel has sent everything
 	}
 	queued := int64(c.mu.session.TransactionBytes())
 	st.inTransaction = unread == 0 && !unsent && queued > 0 && !c.awaitsRouterLocked()

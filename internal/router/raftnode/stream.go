@@ -36,7 +36,7 @@ func newStream(conn net.Conn, timeout time.Duration, onWriteError func(error)) *
 	s := &stream{timedReader: timedReader{conn, timeout}, out: link.NewOutbox(conn, onWriteError)}
 	s.in = bufio.NewReaderSize(s.timedReader, streamBufferBytes)
 	s.out.SetMaxIdleBuffer(maxReusedBytes)
-	s.out.KeepOpenOnError()
+	s.out.KeepOpen()
 	s.renewDeadline()
 	return s
 }

@@ -163,7 +163,7 @@ func TestLocalKeepsOrder(t *testing.T) {
 		})
 	}
 	all.Wait()
-	a.out.Finish(time.Minute)
+	a.out.FinishWithin(time.Minute)
 	<-b.done
 	require.ErrorIs(t, b.err, io.EOF)
 	require.Equal(t, due, [writers]int{each, each, each, each})
@@ -183,7 +183,7 @@ func TestLocalCarriesLargeFrames(t *testing.T) {
 	head := wire.Frame{Type: wire.Apply, RequestID: 7, Key: []byte("k"), Head: kv.Head{Kind: kv.Live, Length: uint32(len(value))}}
 	a.out.AppendLarge(wire.AppendUnsealed(nil, &head), value)
 	a.send("small")
-	a.out.Finish(time.Minute)
+	a.out.FinishWithin(time.Minute)
 	<-b.done
 	require.Equal(t, len(got), 2)
 	require.Equal(t, string(got[0].Value), "small")
@@ -271,7 +271,7 @@ func TestLocalEndsAfterInlineCall(t *testing.T) {
 func TestLocalDeliversLastFrameAfterClose(t *testing.T) {
 	a, b := newLocalEnds()
 	a.send("goodbye")
-	a.out.Finish(time.Minute)
+	a.out.FinishWithin(time.Minute)
 	b.send("too late")
 	next(t, b.in, "goodbye")
 	fails(t, b.in, io.EOF.Error())
@@ -282,7 +282,7 @@ func TestLocalFinishGivesUp(t *testing.T) {
 		a, _ := newLocalEnds()
 		a.send(strings.Repeat("x", 2*localCapacity))
 		synctest.Wait()
-		a.out.Finish(time.Second)
+		a.out.FinishWithin(time.Second)
 		<-a.out.Done()
 	})
 }
@@ -291,7 +291,7 @@ func TestLocalEndsAtAnyMoment(t *testing.T) {
 	for round := range 90 {
 		a, b := newLocalEnds()
 		var handled atomic.Int64
-		end := []func(){a.out.Close, b.in.Interrupt, func() { a.out.Finish(time.Minute); b.out.Finish(time.Minute) }}[round%3]
+		end := []func(){a.out.Close, b.in.Interrupt, func() { a.out.FinishWithin(time.Minute); b.out.FinishWithin(time.Minute) }}[round%3]
 		var all sync.WaitGroup
 		for _, e := range []*localEnd{a, b} {
 			e.serveAll(func(batch [][]byte) {

@@ -42,7 +42,7 @@ type Outbox struct {
 	conn        net.Conn
 	direct      tryWriter // nil: the writer goroutine does all writing
 	onError     func(error)
-	keepOpen    bool                   // a write error leaves the connection open
+	keepOpen    bool                   // see KeepOpen
 	onDrained   func()                 // may be nil
 	onLargeSent func(requestID uint64) // may be nil
 	recycle     func(value []byte)     // may be nil
@@ -104,9 +104,9 @@ func (o *Outbox) SetMaxIdleBuffer(bytes int) {
 // before the first Flush. f must not block.
 func (o *Outbox) OnDrained(f func()) { o.onDrained = f }
 
-// KeepOpenOnError makes a write error close only the outbox, so that received data can still be read. The
+// KeepOpen makes a write error or Finish close only the outbox, so that received data can still be read. The
 // reader must then call Close. Call it before the first Flush.
-func (o *Outbox) KeepOpenOnError() { o.keepOpen = true }
+func (o *Outbox) KeepOpen() { o.keepOpen = true }
 
 // Append queues a copy of b. Nothing is written before the next Flush, unless a write is in progress. The
 // data is dropped if the outbox is closed.
@@ -264,20 +264,23 @@ func (o *Outbox) recordWritten(n int) {
 	o.mu.Unlock()
 }
 
-// Finish closes the connection once everything appended so far is written, or after the timeout.
-// Data appended later may be lost.
-func (o *Outbox) Finish(timeout time.Duration) {
+// Finish closes the connection once everything appended so far is written. Data appended later may be lost.
+func (o *Outbox) Finish() {
 	o.mu.Lock()
 	o.mu.finishing = true
 	idle := !o.mu.sending && !o.hasDataLocked()
 	o.mu.Unlock()
 	if idle {
-		o.Close()
+		o.end()
 		return
 	}
-	// If the peer does not read, the write times out, which closes the connection.
-	_ = o.conn.SetWriteDeadline(time.Now().Add(timeout))
 	o.Flush()
+}
+
+// FinishWithin is like Finish, but a write fails if it still waits for the peer after the timeout.
+func (o *Outbox) FinishWithin(timeout time.Duration) {
+	_ = o.conn.SetWriteDeadline(time.Now().Add(timeout))
+	o.Finish()
 }
 
 // Close closes the connection immediately and drops unwritten data. It is idempotent.
@@ -331,7 +334,7 @@ func (o *Outbox) nextBuffer(written []byte) ([]byte, bool) {
 	finishing := o.mu.finishing && !o.hasDataLocked()
 	o.mu.Unlock()
 	if finishing {
-		o.Close()
+		o.end()
 	}
 	return nil, false
 }
@@ -372,14 +375,20 @@ func (o *Outbox) drain(buf []byte, from int) {
 
 // fail closes the outbox after a write error.
 func (o *Outbox) fail(err error) {
-	first := o.shut()
-	if !o.keepOpen {
-		_ = o.conn.Close()
-	}
+	first := o.end()
 	if first && o.onError != nil {
 		go o.onError(err)
 	}
 	o.shares = releaseShared(o.shares)
+}
+
+// end closes the outbox, and the connection unless KeepOpen was called. It reports whether the outbox was open.
+func (o *Outbox) end() bool {
+	first := o.shut()
+	if !o.keepOpen {
+		_ = o.conn.Close()
+	}
+	return first
 }
 
 // shut marks the outbox closed and drops unwritten data. It reports whether the outbox was open.

@@ -144,7 +144,7 @@ func TestOutboxFinishWritesEverythingFirst(t *testing.T) {
 		o := NewOutbox(near, func(err error) { t.Error(err) })
 		const size = 8 << 20
 		o.Append(make([]byte, size))
-		o.Finish(time.Minute)
+		o.FinishWithin(time.Minute)
 		n, err := io.Copy(io.Discard, far)
 		if n != size || err != nil {
 			t.Errorf("read %d of %d bytes: %v", n, size, err)
@@ -158,7 +158,7 @@ func TestOutboxFinishGivesUp(t *testing.T) {
 		errs := make(chan error, 1)
 		o := NewOutbox(near, func(err error) { errs <- err })
 		o.Append(make([]byte, 32<<20))
-		o.Finish(time.Millisecond)
+		o.FinishWithin(time.Millisecond)
 		<-o.Done()
 		if err, ok := (<-errs).(net.Error); !ok || !err.Timeout() {
 			t.Errorf("ended with %v, not with a time-out", err)

@@ -15,23 +15,17 @@ import (
 //
 // Rejected: io_uring, which is newer but often forbidden in containers.
 type aio struct {
-	context uintptr // 0 = AIO is unavailable, and run makes one system call per operation
-	n       int     // number of queued operations
-	calls   [maxAIOBatch]aioCall
-	buffers [maxAIOBatch][]byte // keeps them alive, which the addresses in calls do not
-	list    [maxAIOBatch]*aioCall
-	events  [maxAIOBatch]aioEvent
-	results [maxAIOBatch]int64 // in the order of add: a byte count, or a negated errno
+	context uintptr // 0 = AIO is unavailable
+	calls   [maxGroup]aioCall
+	list    [maxGroup]*aioCall
+	events  [maxGroup]aioEvent
 }
-
-// maxAIOBatch is the maximum number of operations per submission.
-const maxAIOBatch = 128
 
 // aioCall is Linux's struct iocb.
 type aioCall struct {
 	index  uint64 // returned in the event
 	_      uint64
-	opcode uint16
+	opcode Direction
 	_      int16
 	fd     uint32
 	buf    uintptr
@@ -45,12 +39,6 @@ type aioEvent struct {
 	result   int64
 	_        int64
 }
-
-// The opcodes IOCB_CMD_PREAD and IOCB_CMD_PWRITE.
-const (
-	aioRead  = 0
-	aioWrite = 1
-)
 
 // aioPool holds unused AIO contexts. They are never destroyed, since that takes the kernel 30 ms.
 var aioPool struct {
@@ -67,21 +55,25 @@ func acquireAIO() *aio {
 		aioPool.list = aioPool.list[:n-1]
 		return a
 	}
+	if aioWorks() {
+		return newAIO()
+	}
+	return new(aio)
+}
+
+func newAIO() *aio {
 	a := new(aio)
 	for i := range a.calls {
 		a.list[i] = &a.calls[i]
 	}
-	if aioWorks() {
-		a.setUp()
+	if _, _, errno := syscall.RawSyscall(unix.SYS_IO_SETUP, maxGroup, uintptr(unsafe.Pointer(&a.context)), 0); errno != 0 {
+		a.context = 0
 	}
 	return a
 }
 
-func (a *aio) setUp() {
-	if _, _, errno := syscall.RawSyscall(unix.SYS_IO_SETUP, maxAIOBatch, uintptr(unsafe.Pointer(&a.context)), 0); errno != 0 {
-		a.context = 0
-	}
-}
+// aioTestByte is not on a stack, which could move after its address was taken.
+var aioTestByte [1]byte
 
 // aioWorks tests once whether AIO can pass a byte through a socket. Some systems accept the submission but
 // fail every socket operation. Others deny one of the system calls.
@@ -92,16 +84,10 @@ var aioWorks = sync.OnceValue(func() bool {
 	}
 	defer unix.Close(pair[0])
 	defer unix.Close(pair[1])
-	a := new(aio)
-	a.list[0] = &a.calls[0]
-	a.setUp()
-	for i, opcode := range [...]uint16{aioWrite, aioRead} {
-		a.n = 0
-		a.add(opcode, pair[i], make([]byte, 1))
-		if a.submit() != 1 {
-			return false
-		}
-		if a.collect(1); a.results[0] != 1 {
+	a := newAIO()
+	for i, d := range [...]Direction{Send, Receive} {
+		oneByte := []Transfer{{FD: pair[i], Buffer: aioTestByte[:]}}
+		if a.run(d, oneByte) != 1 || oneByte[0].N != 1 {
 			return false
 		}
 	}
@@ -114,84 +100,48 @@ func (a *aio) release() {
 	aioPool.Unlock()
 }
 
-// add queues an operation for run.
-func (a *aio) add(opcode uint16, fd int, b []byte) {
-	a.calls[a.n] = aioCall{
-		index: uint64(a.n), opcode: opcode, fd: uint32(fd),
-		buf: uintptr(unsafe.Pointer(unsafe.SliceData(b))), length: uint64(len(b)),
+// run makes as many of the transfers as the kernel accepts, from the first, and returns their number.
+func (a *aio) run(d Direction, transfers []Transfer) (made int) {
+	for i, t := range transfers {
+		a.calls[i] = aioCall{
+			index: uint64(i), opcode: d, fd: uint32(t.FD),
+			buf: uintptr(unsafe.Pointer(unsafe.SliceData(t.Buffer))), length: uint64(len(t.Buffer)),
+		}
 	}
-	a.buffers[a.n] = b
-	a.n++
-}
-
-// run performs the queued operations. Their results are valid until the next add.
-func (a *aio) run() []int64 {
-	made := a.submit()
-	for i := made; i < a.n; i++ {
-		a.results[i] = a.calls[i].runDirect()
-	}
-	a.collect(made)
-	n := a.n
-	clear(a.buffers[:n])
-	a.n = 0
-	return a.results[:n]
-}
-
-// submit passes the operations to the kernel, and returns how many it accepted.
-func (a *aio) submit() (made int) {
-	for made < a.n && a.context != 0 {
-		more, _, errno := syscall.RawSyscall(unix.SYS_IO_SUBMIT, a.context, uintptr(a.n-made), uintptr(unsafe.Pointer(&a.list[made])))
+	for made < len(transfers) && a.context != 0 {
+		left := uintptr(len(transfers) - made)
+		more, _, errno := syscall.RawSyscall(unix.SYS_IO_SUBMIT, a.context, left, uintptr(unsafe.Pointer(&a.list[made])))
 		if errno != 0 {
 			break
 		}
 		made += int(more)
 	}
+	a.collect(transfers[:made])
 	return made
 }
 
-// runDirect performs the operation with a plain read or write system call.
-func (c *aioCall) runDirect() int64 {
-	call := uintptr(unix.SYS_READ)
-	if c.opcode == aioWrite {
-		call = unix.SYS_WRITE
-	}
-	for {
-		switch n, _, errno := syscall.RawSyscall(call, uintptr(c.fd), c.buf, uintptr(c.length)); errno {
-		case 0:
-			return int64(n)
-		case syscall.EINTR:
-		default:
-			return -int64(errno)
-		}
-	}
-}
-
-// collect fetches the results of the submitted operations. If that fails, the number of bytes transferred
-// on each socket is unknown, so each operation gets EIO and the context is not used again.
-func (a *aio) collect(made int) {
-	for got := 0; got < made; {
-		left := uintptr(made - got)
+// collect fetches the results of the submitted transfers. If that fails, the number of bytes transferred
+// on each socket is unknown, so each gets EIO and the context is not used again.
+func (a *aio) collect(transfers []Transfer) {
+	for got := 0; got < len(transfers); {
+		left := uintptr(len(transfers) - got)
 		n, _, errno := syscall.RawSyscall6(unix.SYS_IO_GETEVENTS, a.context, left, left, uintptr(unsafe.Pointer(&a.events)), 0, 0)
 		if errno == syscall.EINTR {
 			continue
 		} else if errno != 0 {
 			a.context = 0
-			for i := range made {
-				a.results[i] = -int64(syscall.EIO)
+			for i := range transfers {
+				transfers[i].N, transfers[i].Err = 0, syscall.EIO
 			}
 			return
 		}
 		for _, e := range a.events[:n] {
-			a.results[e.index] = e.result
+			if t := &transfers[e.index]; e.result < 0 {
+				t.Err = syscall.Errno(-e.result)
+			} else {
+				t.N = int(e.result)
+			}
 		}
 		got += int(n)
 	}
-}
-
-// decodeResult converts an AIO result to the form that descriptor.call returns.
-func decodeResult(result int64) (int, error) {
-	if result < 0 {
-		return 0, syscall.Errno(-result)
-	}
-	return int(result), nil
 }

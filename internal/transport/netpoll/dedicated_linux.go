@@ -93,10 +93,11 @@ func NewBlockingConn(conn *net.TCPConn) (net.Conn, error) {
 		return conn, nil
 	}
 	p := &blockingConn{local: conn.LocalAddr(), remote: conn.RemoteAddr()}
-	if err := p.dupFrom(conn); err != nil {
+	fd, err := detachDescriptor(conn)
+	if err != nil {
 		return nil, err
 	}
-	var err error
+	p.open(fd)
 	if p.wakeFD, err = unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK); err != nil {
 		unix.Close(p.fd)
 		return nil, os.NewSyscallError("eventfd", err)
@@ -121,7 +122,7 @@ func (p *blockingConn) Read(b []byte) (int, error) {
 		if err := p.expired(&p.readDeadline); err != nil {
 			return 0, err
 		}
-		n, err := p.call(unix.SYS_READ, b)
+		n, err := transfer(Receive, p.fd, b)
 		switch {
 		case err == ErrAgain:
 			p.awaitInput(brief)
@@ -176,7 +177,7 @@ func (p *blockingConn) TryWrite(b []byte) (int, error) {
 		return 0, net.ErrClosed
 	}
 	defer p.unref()
-	n, err := p.call(unix.SYS_WRITE, b)
+	n, err := transfer(Send, p.fd, b)
 	if err == ErrAgain {
 		err = nil
 	}

@@ -20,17 +20,22 @@ type descriptor struct {
 	refs atomic.Int32 // includes one reference while the socket is open
 }
 
-// dupFrom duplicates conn's file descriptor. It always closes conn.
-func (d *descriptor) dupFrom(conn net.Conn) error {
+// open takes over fd, with one reference.
+func (d *descriptor) open(fd int) {
+	d.fd = fd
+	d.refs.Store(1)
+}
+
+// detachDescriptor duplicates conn's file descriptor. It always closes conn.
+func detachDescriptor(conn net.Conn) (fd int, err error) {
 	raw, err := conn.(syscall.Conn).SyscallConn()
 	if err == nil {
 		var dup error
-		err = raw.Control(func(fd uintptr) { d.fd, dup = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0) })
+		err = raw.Control(func(own uintptr) { fd, dup = unix.FcntlInt(own, unix.F_DUPFD_CLOEXEC, 0) })
 		err = errors.Join(err, os.NewSyscallError("dup", dup))
 	}
 	_ = conn.Close() // the duplicate stays open
-	d.refs.Store(1)
-	return err
+	return fd, err
 }
 
 // ref takes a reference, which keeps the descriptor from being closed and reused for another connection
@@ -50,10 +55,14 @@ func (d *descriptor) ref() bool {
 // decRef drops a reference, and reports whether it was the last.
 func (d *descriptor) decRef() bool { return d.refs.Add(-1) == 0 }
 
-// call makes a non-blocking read or write system call.
-func (d *descriptor) call(call uintptr, b []byte) (int, error) {
+// transfer makes a non-blocking read or write system call.
+func transfer(d Direction, fd int, b []byte) (int, error) {
+	call := uintptr(unix.SYS_READ)
+	if d == Send {
+		call = unix.SYS_WRITE
+	}
 	for {
-		n, _, errno := syscall.RawSyscall(call, uintptr(d.fd), uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)))
+		n, _, errno := syscall.RawSyscall(call, uintptr(fd), uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)))
 		switch errno {
 		case 0:
 			return int(n), nil
@@ -67,13 +76,13 @@ func (d *descriptor) call(call uintptr, b []byte) (int, error) {
 }
 
 // writeVector makes a non-blocking writev system call.
-func (d *descriptor) writeVector(buffers [][]byte) (int, error) {
+func writeVector(fd int, buffers [][]byte) (int, error) {
 	var vector [MaxVector]unix.Iovec
 	for i, b := range buffers {
 		vector[i].Base = unsafe.SliceData(b)
 		vector[i].SetLen(len(b))
 	}
-	n, _, errno := syscall.RawSyscall(unix.SYS_WRITEV, uintptr(d.fd), uintptr(unsafe.Pointer(&vector)), uintptr(len(buffers)))
+	n, _, errno := syscall.RawSyscall(unix.SYS_WRITEV, uintptr(fd), uintptr(unsafe.Pointer(&vector)), uintptr(len(buffers)))
 	switch errno {
 	case 0:
 		return int(n), nil

@@ -6,7 +6,8 @@
 // router is, the more commands share a step and a write to a server. One system call reads the sockets and
 // one writes to them, since system calls are nearly the whole cost of a small command.
 //
-// With several loops, each writes the replies of its own connections: see Loop.TakeOverWrites.
+// The loop keeps neither a handler's bytes nor its choices. It passes what it has read to the handler at once, and
+// an Action only schedules a turn. Otherwise a handler that changed its mind could get another one's bytes.
 //
 // Under light load, a loop runs short work of other goroutines between iterations: see Loop.OfferTask.
 //

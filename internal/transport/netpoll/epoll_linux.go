@@ -3,24 +3,18 @@
 package netpoll
 
 import (
-	"fmt"
-	"os"
+	"io"
+	"net"
 	"sync"
-	"syscall"
-	"time"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
 
-// poller watches the event loop's sockets with epoll. The Go runtime's poller needs a goroutine per socket,
-// and costs several context switches per message.
+// poller waits for the events of a loop's sockets, and reads them.
 type poller struct {
-	epoll  int
-	wakeFD int  // an eventfd
-	busy   bool // the last wait was short
-	events [256]unix.EpollEvent
-	found  [256]*Socket // the socket of each event
+	kernel Kernel
+	found  []*Socket  // scratch of wait
+	reads  []Transfer // scratch of readTogether
 
 	files struct {
 		sync.Mutex
@@ -28,98 +22,85 @@ type poller struct {
 	}
 }
 
-func (k *poller) open() (err error) {
-	k.files.sockets = map[int32]*Socket{}
-	if k.epoll, err = unix.EpollCreate1(unix.EPOLL_CLOEXEC); err != nil {
-		return os.NewSyscallError("epoll_create1", err)
-	}
-	if k.wakeFD, err = unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK); err != nil {
-		unix.Close(k.epoll)
-		return os.NewSyscallError("eventfd", err)
-	}
-	wakeup := unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(k.wakeFD)}
-	if err = unix.EpollCtl(k.epoll, unix.EPOLL_CTL_ADD, k.wakeFD, &wakeup); err != nil {
-		k.release()
-		return epollCtlError(err)
-	}
-	return nil
+// NewOn returns a loop for tests. Its batch takes no more sockets once it has maxInputs inputs.
+func NewOn(k Kernel, maxInputs int) *Loop {
+	l := new(Loop)
+	l.batch.maxInputs = maxInputs
+	l.use(k)
+	return l
 }
 
-// epollCtlError names the limit behind ENOSPC, whose own text would send an operator to look at the disk.
-func epollCtlError(err error) error {
-	if err == unix.ENOSPC {
-		return fmt.Errorf("epoll_ctl: %w (the sysctl fs.epoll.max_user_watches is exhausted)", err)
+func (p *poller) open() error {
+	k, err := openKernel()
+	if err == nil {
+		p.use(k)
 	}
-	return os.NewSyscallError("epoll_ctl", err)
+	return err
 }
 
-func (k *poller) release() {
-	unix.Close(k.epoll)
-	unix.Close(k.wakeFD)
-	k.wakeFD = -1
-}
+func (p *poller) use(k Kernel) { p.kernel, p.files.sockets = k, map[int32]*Socket{} }
+
+func (p *poller) release() { p.kernel.Release() }
 
 // wakeUp interrupts a wait.
-func (k *poller) wakeUp() {
-	one := [8]byte{1}
-	_, _ = unix.Write(k.wakeFD, one[:])
-}
+func (p *poller) wakeUp() { p.kernel.WakeUp() }
 
-func (k *poller) drainWakeFD() {
-	var counter [8]byte
-	_, _ = unix.Read(k.wakeFD, counter[:])
-}
+// epollEvents has the flags that request each event. Epoll adds EPOLLHUP and EPOLLERR to any of them.
+var epollEvents = [...]uint32{noEvent: 0, readable: unix.EPOLLIN, hungUp: unix.EPOLLRDHUP}
 
-// wait queues the readable sockets. If idle is set, it blocks until there is one, or until wakeUp.
+// wait queues the sockets that have their event. If idle is set, it blocks until there is one, or until wakeUp.
 func (l *Loop) wait(idle bool) {
-	if idle {
-		yieldAfterWakeup()
-	}
-	limit := time.Duration(0)
-	if idle && l.busy && hasSpareProc() {
-		limit = rawWaitLimit
-	}
-	n := l.rawEpollWait(limit)
-	for n == 0 && idle {
-		began := time.Now()
-		var err error
-		if n, err = unix.EpollWait(l.epoll, l.events[:], -1); err != nil && err != unix.EINTR {
-			panic("sockets: " + err.Error())
-		}
-		n = max(n, 0)
-		l.busy = time.Since(began) < rawWaitLimit
-	}
-	if n == 0 {
+	events := l.kernel.Poll(idle)
+	if len(events) == 0 {
 		return
 	}
 	l.files.Lock()
-	for i := range l.events[:n] {
-		l.found[i] = l.files.sockets[l.events[i].Fd]
+	for _, e := range events {
+		l.found = append(l.found, l.files.sockets[e.Fd])
 	}
 	l.files.Unlock()
-	for i, s := range l.found[:n] {
-		events := l.events[i].Events
-		if s == nil { // wakeFD, or a socket that has been closed
-			l.drainWakeFD()
+	for i, s := range l.found {
+		if s == nil { // a wake-up, or a socket that has been closed
 			continue
 		}
-		if events&^unix.EPOLLIN != 0 {
+		flags := events[i].Events
+		if flags&(unix.EPOLLOUT|unix.EPOLLHUP|unix.EPOLLERR) != 0 {
 			s.unblock()
 		}
-		if s.watched && events&^unix.EPOLLOUT != 0 {
-			s.readable = s.readable || !s.queued
-			l.enqueue(s)
+		if s.watched != noEvent && flags&^unix.EPOLLOUT != 0 {
+			l.enqueue(s, s.watched)
 		}
 	}
-	clear(l.found[:n])
+	clear(l.found)
+	l.found = l.found[:0]
 }
 
-// rawEpollWait waits for at most limit, without notifying the Go scheduler: see Dedicate.
-func (k *poller) rawEpollWait(limit time.Duration) int {
-	n, _, errno := syscall.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(k.epoll),
-		uintptr(unsafe.Pointer(&k.events[0])), uintptr(len(k.events)), uintptr(limit.Milliseconds()), 0, 0)
-	if errno != 0 {
-		return 0
+// readTogether makes the reads that have a buffer with one system call. Each belongs to the socket at its index.
+func (p *poller) readTogether(sockets []*Socket, reads []rawRead) {
+	transfers := p.reads
+	for i, s := range sockets {
+		if len(reads[i].bytes) == 0 {
+			continue
+		}
+		if s.closed.Load() || !s.ref() {
+			reads[i] = rawRead{err: net.ErrClosed}
+			continue
+		}
+		transfers = append(transfers, Transfer{FD: s.fd, Buffer: reads[i].bytes})
 	}
-	return int(n)
+	p.kernel.TransferAll(Receive, transfers)
+	results := transfers
+	for i, s := range sockets {
+		if len(reads[i].bytes) == 0 {
+			continue
+		}
+		s.unref()
+		n, err := results[0].N, results[0].Err
+		if n == 0 && err == nil {
+			err = io.EOF
+		}
+		reads[i], results = rawRead{reads[i].bytes[:n:n], err}, results[1:]
+	}
+	clear(transfers)
+	p.reads = transfers[:0]
 }

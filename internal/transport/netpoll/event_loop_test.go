@@ -2,6 +2,7 @@ package netpoll
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"io"
 	"net"
@@ -76,20 +77,18 @@ func serveEcho(s *Socket) *echo {
 	return e
 }
 
-func (e *echo) Gather(t *Batch) {
-	b, err := t.Read(e.Socket)
+func (e *echo) Gather(t *Batch, in Input) {
 	if e.each {
-		for range b {
+		for range in.Bytes {
 			t.Inputs = append(t.Inputs, step.Input{})
 		}
-	} else if len(b) > 0 {
-		t.Inputs = append(t.Inputs, step.Input{Key: b, Tag: uint64(e.fdForTest())})
-	} else if err != ErrAgain {
-		e.err = err
+	} else if len(in.Bytes) > 0 {
+		t.Inputs = append(t.Inputs, step.Input{Key: in.Bytes, Tag: uint64(e.fdForTest())})
 	}
+	e.err = cmp.Or(e.err, in.Err)
 }
 
-func (e *echo) NextAction() Action {
+func (e *echo) NextAction(*WriteBatch) Action {
 	if e.err != nil {
 		e.Close()
 		close(e.over)
@@ -146,42 +145,37 @@ func TestManySockets(t *testing.T) {
 	}
 }
 
-// chatty is a handler that makes one input per byte, and sometimes returns Again without reading.
+// chatty is a handler that makes one input per byte, and sometimes returns Again.
 type chatty struct {
 	*Socket
 	got   []byte
 	turn  int
-	again bool
 	ended bool
 	over  chan struct{}
 }
 
-func (c *chatty) Gather(t *Batch) {
-	if c.again {
-		return
-	}
-	b, err := t.Read(c.Socket)
-	c.got = append(c.got, b...)
-	for range b {
+func (c *chatty) Gather(t *Batch, in Input) {
+	c.got = append(c.got, in.Bytes...)
+	for range in.Bytes {
 		t.Inputs = append(t.Inputs, step.Input{})
 	}
-	c.ended = err == io.EOF
+	c.ended = in.Err == io.EOF
 }
 
-func (c *chatty) NextAction() Action {
+func (c *chatty) NextAction(*WriteBatch) Action {
 	if c.ended {
 		c.Close()
 		close(c.over)
 		return End
 	}
 	c.turn++
-	if c.again = c.turn%3 == 0; c.again {
+	if c.turn%3 == 0 {
 		return Again
 	}
 	return Read
 }
 
-// Data that was read ahead reaches its handler even if the batch filled up first.
+// Data that was read reaches its handler even if the batch filled up first.
 func TestFullBatches(t *testing.T) {
 	l := run(t, func([]step.Input) {})
 	text := bytes.Repeat([]byte("0123456789abcdef"), 1000)
@@ -206,8 +200,7 @@ func TestFullBatches(t *testing.T) {
 	}
 }
 
-// A handler that waits in the queue with unread data may choose Again, and then reads nothing in its turn.
-// Data that was read ahead for it would be overwritten with another socket's.
+// A handler that waits in the queue with unread data may choose Again, and still gets its own bytes.
 func TestAgainWhileQueued(t *testing.T) {
 	var quiet *chatty
 	var far, other *net.TCPConn
@@ -239,41 +232,70 @@ func TestAgainWhileQueued(t *testing.T) {
 	require.Equal(t, string(quiet.got), "its own")
 }
 
-// fickle is a handler that chooses the given actions, and then ends.
-type fickle struct {
+// busy is a handler that chooses Read once, and then Again until it has had enough turns.
+type busy struct {
 	*Socket
-	actions []Action
-	gathers int
-	over    chan struct{}
+	turns, reads int
+	over         chan struct{}
 }
 
-func (f *fickle) Gather(*Batch) { f.gathers++ }
+func (b *busy) Gather(_ *Batch, in Input) {
+	b.turns++
+	if len(in.Bytes) > 0 {
+		b.reads++
+	}
+}
 
-func (f *fickle) NextAction() Action {
-	if len(f.actions) == 0 {
-		close(f.over)
+func (b *busy) NextAction(*WriteBatch) Action {
+	switch b.turns {
+	case 0:
+		return Read
+	case 100:
+		close(b.over)
 		return End
 	}
-	next := f.actions[0]
-	f.actions = f.actions[1:]
-	if next == Wait {
-		f.Wake()
-	}
-	return next
+	return Again
 }
 
-// Wait also holds for a socket that is queued already.
-func TestWaitWhileQueued(t *testing.T) {
-	l := run(t, func([]step.Input) {})
-	s, _ := pair(t, l)
-	f := &fickle{Socket: s, actions: []Action{Again, Wait}, over: make(chan struct{})}
-	l.mu.Lock()
-	s.handler = f
-	l.mu.woken = append(l.mu.woken, s, s) // two wake-ups in one iteration
-	l.mu.Unlock()
-	l.wake()
-	<-f.over
-	require.Equal(t, f.gathers, 0)
+// Again applies backpressure too, although the socket stays in the poller.
+func TestAgainReadsNothing(t *testing.T) {
+	s, far := pair(t, run(t, func([]step.Input) {}))
+	b := &busy{Socket: s, over: make(chan struct{})}
+	var sending sync.WaitGroup
+	sending.Go(func() { _, _ = far.Write(make([]byte, 4*readBytes)) })
+	s.Serve(b, false)
+	<-b.over
+	far.Close()
+	sending.Wait()
+	require.Equal(t, b.reads, 1)
+}
+
+// A loop that is awake gets no wake-up, so it must find each kind of work itself before it sleeps.
+func TestLoopDoesNotSleepOnWorkThatArrivedWhileItWasAwake(t *testing.T) {
+	for name, addWork := range map[string]func(*Loop, *Socket){
+		"woken socket":  func(_ *Loop, s *Socket) { s.Wake() },
+		"closed socket": func(_ *Loop, s *Socket) { s.Close() },
+		"closed loop":   func(l *Loop, _ *Socket) { l.Close() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, err := New()
+			require.NoError(t, err)
+			s, _ := pair(t, l)
+			addWork(l, s)
+			var polling sync.WaitGroup
+			var polled atomic.Bool
+			polling.Go(func() {
+				l.poll()
+				polled.Store(true)
+			})
+			defer func() {
+				l.Close()
+				polling.Wait()
+				l.Run(nil)
+			}()
+			require.Eventually(t, "the end of the poll", polled.Load)
+		})
+	}
 }
 
 // A handler may end while it is queued.

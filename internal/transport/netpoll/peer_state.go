@@ -23,6 +23,7 @@ func TCPConnOf(conn net.Conn) *net.TCPConn {
 // PeerState is what the kernel knows of the other end of a TCP connection.
 type PeerState struct {
 	UnackedBytes int
+	UnsentBytes  int // the part of UnackedBytes that the kernel has not sent yet
 	Reset        bool
 }
 

@@ -4,7 +4,8 @@ import "golang.org/x/sys/unix"
 
 func inspectPeer(fd int) PeerState {
 	unacked, _ := unix.IoctlGetInt(fd, unix.SIOCOUTQ)
-	return PeerState{unacked, wasReset(fd)}
+	unsent, _ := unix.IoctlGetInt(fd, unix.SIOCOUTQNSD)
+	return PeerState{UnackedBytes: unacked, UnsentBytes: unsent, Reset: wasReset(fd)}
 }
 
 // wasReset reports whether a connection has lost its peer. For TCP, unlike SO_ERROR, the result survives a read or

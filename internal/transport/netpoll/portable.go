@@ -33,7 +33,15 @@ func (l *Loop) wait(idle bool) {
 	}
 }
 
-func (l *Loop) readAhead(*Batch) {}
+// readTogether makes the reads that have a buffer. Each belongs to the socket at its index.
+func (*poller) readTogether(sockets []*Socket, reads []rawRead) {
+	for i, s := range sockets {
+		if b := reads[i].bytes; len(b) > 0 {
+			n, err := s.Read(b)
+			reads[i] = rawRead{b[:n:n], err}
+		}
+	}
+}
 
 // Socket is a connection that a Loop serves. Read never blocks.
 type Socket struct {
@@ -80,20 +88,20 @@ type WriteBatch struct{}
 // Add writes b immediately.
 func (*WriteBatch) Add(s *Socket, b []byte, then Writer) { then.OnWritten(s.Conn.Write(b)) }
 
+// Len returns 0.
+func (*WriteBatch) Len() int { return 0 }
+
 // Write does nothing.
 func (*WriteBatch) Write() {}
 
-// performWrites does nothing, since no write is ever queued.
-func performWrites([]batchedWrite) {}
-
-// watch queues the socket if on is set and data or an error is waiting.
-func (s *Socket) watch(on bool) {
-	s.watched = on
+// watch queues the socket if it has the event. A hang-up behind unread data goes unnoticed.
+func (s *Socket) watch(e event) {
+	s.watched = e
 	s.mu.Lock()
-	ready := len(s.mu.have) > 0 || s.mu.err != nil
+	hasData, ended := len(s.mu.have) > 0, s.mu.err != nil
 	s.mu.Unlock()
-	if on && ready {
-		s.loop.enqueue(s)
+	if e == readable && hasData || e != noEvent && ended {
+		s.loop.enqueue(s, e)
 	}
 }
 
@@ -123,6 +131,13 @@ func (s *Socket) Read(b []byte) (int, error) {
 		s.emptied <- struct{}{}
 	}
 	return n, nil
+}
+
+// CloseWrite ends the output, if the connection can do that. It may be called again.
+func (s *Socket) CloseWrite() {
+	if tcp := TCPConnOf(s.Conn); tcp != nil {
+		_ = tcp.CloseWrite()
+	}
 }
 
 // Close closes the connection. The handler's next read fails.

@@ -42,9 +42,11 @@ func (l *Loop) Register(conn net.Conn) (*Socket, error) {
 		s.tls = newTLSState(t, s.readRaw)
 		conn = unwrapProxied(s.tls.transport.Conn)
 	}
-	if err := s.dupFrom(conn); err != nil {
+	fd, err := l.kernel.Adopt(conn)
+	if err != nil {
 		return nil, err
 	}
+	s.open(fd)
 	l.files.Lock()
 	l.files.sockets[int32(s.fd)] = s
 	l.files.Unlock()
@@ -58,46 +60,34 @@ func unwrapProxied(conn net.Conn) net.Conn {
 	return conn
 }
 
-// watch enables or disables read events.
-func (s *Socket) watch(on bool) {
-	if on != s.watched {
-		s.watched = on
-		s.setInterest(unix.EPOLLIN, on)
+// watch has the poller report e, and no other event of the input.
+func (s *Socket) watch(e event) {
+	if e != s.watched {
+		s.changeInterest(epollEvents[s.watched], epollEvents[e])
+		s.watched = e
 	}
-	if on && s.tls != nil && s.tls.more {
-		s.loop.enqueue(s)
+	if e == readable && s.tls != nil && s.tls.more {
+		s.loop.enqueue(s, readable)
 	}
 }
 
-// setInterest enables or disables an epoll event. It closes the socket if epoll refuses.
-func (s *Socket) setInterest(event uint32, on bool) {
-	if s.updateEpoll(event, on) != nil {
+// changeInterest removes and adds epoll events. It closes the socket if epoll refuses.
+func (s *Socket) changeInterest(remove, add uint32) {
+	if s.updateEpoll(remove, add) != nil {
 		_ = s.Close()
 	}
 }
 
-// updateEpoll applies a change of interest. A socket without any interest is removed from the epoll set,
-// which would otherwise report a broken connection over and over.
-func (s *Socket) updateEpoll(event uint32, on bool) error {
+func (s *Socket) updateEpoll(remove, add uint32) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	before, now := s.mu.interest, s.mu.interest&^event
-	if on {
-		now |= event
-	}
+	before, now := s.mu.interest, s.mu.interest&^remove|add
 	if now == before || !s.ref() {
 		return nil
 	}
 	defer s.unref()
-	op := unix.EPOLL_CTL_MOD
-	switch {
-	case before == 0:
-		op = unix.EPOLL_CTL_ADD
-	case now == 0:
-		op = unix.EPOLL_CTL_DEL
-	}
 	s.mu.interest = now
-	return epollCtlError(unix.EpollCtl(s.loop.epoll, op, s.fd, &unix.EpollEvent{Fd: int32(s.fd), Events: now}))
+	return s.loop.kernel.Watch(s.fd, before, now)
 }
 
 func (s *Socket) unref() {
@@ -108,7 +98,7 @@ func (s *Socket) unref() {
 	files.Lock()
 	delete(files.sockets, int32(s.fd))
 	files.Unlock()
-	unix.Close(s.fd)
+	s.loop.kernel.Close(s.fd)
 }
 
 // ErrAgain means that no data is available now.
@@ -127,7 +117,7 @@ func (s *Socket) readRaw(b []byte) (int, error) {
 	if s.closed.Load() { // a writer may still keep the descriptor open
 		return 0, net.ErrClosed
 	}
-	n, err := s.trySyscall(unix.SYS_READ, b)
+	n, err := s.tryTransfer(Receive, b)
 	if n == 0 && err == nil && len(b) > 0 {
 		err = io.EOF
 	}
@@ -137,7 +127,7 @@ func (s *Socket) readRaw(b []byte) (int, error) {
 // TryWrite writes as much as the socket accepts without blocking. If it returns 0, the caller must retry
 // with the same bytes.
 func (s *Socket) TryWrite(b []byte) (int, error) {
-	n, err := s.trySyscall(unix.SYS_WRITE, s.encrypt(b))
+	n, err := s.tryTransfer(Send, s.encrypt(b))
 	return s.finishWrite(b, n, err)
 }
 
@@ -151,7 +141,7 @@ func (s *Socket) TryWriteVector(buffers [][]byte) (int, error) {
 		return 0, net.ErrClosed
 	}
 	defer s.unref()
-	return s.writeVector(buffers)
+	return s.loop.kernel.WriteVector(s.fd, buffers)
 }
 
 // encrypt returns the bytes to write to the socket for b: b itself without TLS.
@@ -173,13 +163,13 @@ func (s *Socket) finishWrite(b []byte, n int, err error) (int, error) {
 	return n, err
 }
 
-// trySyscall makes a non-blocking system call while holding a reference to the descriptor.
-func (s *Socket) trySyscall(call uintptr, b []byte) (int, error) {
+// tryTransfer makes a non-blocking system call while holding a reference to the descriptor.
+func (s *Socket) tryTransfer(d Direction, b []byte) (int, error) {
 	if !s.ref() {
 		return 0, net.ErrClosed
 	}
 	defer s.unref()
-	return s.call(call, b)
+	return s.loop.kernel.Transfer(d, s.fd, b)
 }
 
 // Write blocks until all of b is written, or until an error or the write deadline.
@@ -207,7 +197,7 @@ func (s *Socket) awaitWritable() error {
 		defer t.Stop()
 		late = t.C
 	}
-	s.setInterest(unix.EPOLLOUT, true)
+	s.changeInterest(0, unix.EPOLLOUT)
 	select {
 	case <-s.unblocked:
 		return nil
@@ -218,11 +208,26 @@ func (s *Socket) awaitWritable() error {
 
 // unblock wakes a blocked Write.
 func (s *Socket) unblock() {
-	s.setInterest(unix.EPOLLOUT, false)
+	s.changeInterest(unix.EPOLLOUT, 0)
 	select {
 	case s.unblocked <- struct{}{}:
 	default: // already signaled
 	}
+}
+
+// CloseWrite ends the output, behind the bytes that the kernel has yet to send. It may be called again.
+func (s *Socket) CloseWrite() {
+	if s.ref() {
+		defer s.unref()
+		s.shutDown(unix.SHUT_WR)
+	}
+}
+
+func (s *Socket) shutDown(how int) {
+	if s.tls != nil {
+		s.sendCloseNotify()
+	}
+	s.loop.kernel.Shutdown(s.fd, how)
 }
 
 // Close closes the connection. The handler's next read fails.
@@ -230,10 +235,7 @@ func (s *Socket) Close() error {
 	if s.closed.Swap(true) {
 		return net.ErrClosed
 	}
-	if s.tls != nil {
-		s.sendCloseNotify()
-	}
-	_ = unix.Shutdown(s.fd, unix.SHUT_RDWR) // concurrent reads and writes fail immediately
+	s.shutDown(unix.SHUT_RDWR) // concurrent reads and writes fail immediately
 	s.unblock()
 	s.unref()
 	s.notifyClosed()

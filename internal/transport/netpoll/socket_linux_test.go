@@ -3,6 +3,7 @@
 package netpoll
 
 import (
+	"io"
 	"net"
 	"testing"
 
@@ -33,4 +34,41 @@ func TestReadAfterClose(t *testing.T) {
 	s.Close()
 	_, err := s.Read(make([]byte, 1))
 	require.Equal(t, err, net.ErrClosed)
+}
+
+// sentry is a handler that awaits a hang-up, and passes on its first input.
+type sentry struct {
+	inputs chan Input
+	done   bool
+}
+
+func (h *sentry) Gather(_ *Batch, in Input) {
+	h.inputs <- in
+	h.done = true
+}
+
+func (h *sentry) NextAction(*WriteBatch) Action {
+	if h.done {
+		return End
+	}
+	return AwaitHangUp
+}
+
+func TestHangUpBehindUnreadBytes(t *testing.T) {
+	for name, end := range map[string]func(*net.TCPConn){
+		"half-close": func(c *net.TCPConn) { _ = c.CloseWrite() },
+		"reset":      func(c *net.TCPConn) { _ = c.SetLinger(0); _ = c.Close() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, far := pair(t, run(t, func([]step.Input) {}))
+			h := &sentry{inputs: make(chan Input, 1)}
+			_, _ = io.WriteString(far, "unread")
+			awaitBytes(t, s, len("unread"))
+			s.Serve(h, false)
+			end(far)
+			in := <-h.inputs
+			require.Equal(t, in.HungUp, true)
+			require.Equal(t, len(in.Bytes), 0)
+		})
+	}
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"slices"
 	"syscall"
 	"testing"
 
@@ -20,7 +19,7 @@ import (
 func unwatchable(t *testing.T, l *Loop) (*Socket, *net.TCPConn) {
 	t.Helper()
 	s, far := pair(t, l)
-	require.NoError(t, unix.EpollCtl(l.epoll, unix.EPOLL_CTL_ADD, s.fd, &unix.EpollEvent{Fd: int32(s.fd)}))
+	require.NoError(t, unix.EpollCtl(l.kernel.(*linuxKernel).epoll, unix.EPOLL_CTL_ADD, s.fd, &unix.EpollEvent{Fd: int32(s.fd)}))
 	return s, far
 }
 
@@ -55,8 +54,10 @@ func TestGetEventsFailure(t *testing.T) {
 	was := a.context
 	defer func() { a.context = was; a.release() }()
 	a.context = 1 // invalid
-	a.collect(2)
-	if failed := -int64(syscall.EIO); !slices.Equal(a.results[:2], []int64{failed, failed}) || a.context != 0 {
-		t.Errorf("results %d, context %d", a.results[:2], a.context)
+	transfers := make([]Transfer, 2)
+	a.collect(transfers)
+	for _, transfer := range transfers {
+		require.ErrorIs(t, transfer.Err, syscall.EIO)
 	}
+	require.Equal(t, a.context, 0)
 }

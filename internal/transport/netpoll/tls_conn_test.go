@@ -46,16 +46,14 @@ type forwarder struct {
 	ended    bool
 }
 
-func (p *forwarder) Gather(t *Batch) {
-	b, err := t.Read(p.Socket)
-	if len(b) > 0 {
-		p.received <- bytes.Clone(b)
-	} else if err != ErrAgain {
-		p.ended = true
+func (p *forwarder) Gather(_ *Batch, in Input) {
+	if len(in.Bytes) > 0 {
+		p.received <- bytes.Clone(in.Bytes)
 	}
+	p.ended = p.ended || in.Err != nil
 }
 
-func (p *forwarder) NextAction() Action {
+func (p *forwarder) NextAction(*WriteBatch) Action {
 	if p.ended {
 		close(p.received)
 		return End

@@ -6,8 +6,6 @@ import (
 	"cmp"
 	"crypto/tls"
 	"slices"
-
-	"golang.org/x/sys/unix"
 )
 
 // tlsState runs TLS for a Socket inside the event loop. Rejected: a goroutine per connection, which costs
@@ -123,6 +121,6 @@ func (s *Socket) sendCloseNotify() {
 	}
 	_ = s.tls.tls.CloseWrite()
 	c.mu.Lock()
-	_, _ = s.trySyscall(unix.SYS_WRITE, c.mu.outgoing)
+	_, _ = s.tryTransfer(Send, c.mu.outgoing)
 	c.mu.Unlock()
 }

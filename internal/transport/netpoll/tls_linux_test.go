@@ -117,7 +117,7 @@ func TestBatchKeepsCiphertext(t *testing.T) {
 			t.Error("the buffer of a queued write was freed")
 		}
 	})
-	submitWrites([]batchedWrite{{s, make([]byte, 100), writerFunc(func() {})}, {closed, nil, beforeSubmission}})
+	new(WriteBatch).submit([]batchedWrite{{s, make([]byte, 100), writerFunc(func() {})}, {closed, nil, beforeSubmission}})
 }
 
 type writerFunc func()

@@ -9,6 +9,9 @@ import "golang.org/x/sys/unix"
 // does.
 func (s *Socket) UnackedBytes() int { return s.queuedBytes(unix.SIOCOUTQ) }
 
+// UnsentBytes returns the part of UnackedBytes that the kernel has not sent yet.
+func (s *Socket) UnsentBytes() int { return s.queuedBytes(unix.SIOCOUTQNSD) }
+
 // UnreadBytes returns how many received bytes wait in the kernel.
 func (s *Socket) UnreadBytes() int { return s.queuedBytes(unix.SIOCINQ) }
 
@@ -26,9 +29,5 @@ func (s *Socket) queuedBytes(request uint) int {
 		return 0
 	}
 	defer s.unref()
-	n, err := unix.IoctlGetInt(s.fd, request)
-	if err != nil {
-		return 0
-	}
-	return n
+	return s.loop.kernel.QueuedBytes(s.fd, request)
 }

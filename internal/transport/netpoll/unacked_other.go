@@ -5,6 +5,9 @@ package netpoll
 // UnackedBytes returns how many written bytes the peer has not yet acknowledged: see InspectPeer.
 func (s *Socket) UnackedBytes() int { return InspectPeer(s.Conn).UnackedBytes }
 
+// UnsentBytes returns the part of UnackedBytes that the kernel has not sent yet: see InspectPeer.
+func (s *Socket) UnsentBytes() int { return InspectPeer(s.Conn).UnsentBytes }
+
 // WasReset reports whether the peer has reset the connection: see InspectPeer.
 func (s *Socket) WasReset() bool { return InspectPeer(s.Conn).Reset }
 

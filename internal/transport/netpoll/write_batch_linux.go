@@ -2,7 +2,10 @@
 
 package netpoll
 
-import "net"
+import (
+	"net"
+	"slices"
+)
 
 // WriteBatch writes to many sockets with one system call. The zero value is ready to use.
 //
@@ -10,59 +13,49 @@ import "net"
 // preempt the writer. The peers would then be served one after another, while other CPUs are idle.
 type WriteBatch struct {
 	writes    []batchedWrite
-	handovers []batchedWrite // see Loop.TakeOverWrites
+	transfers []Transfer // scratch of submit
+}
+
+type batchedWrite struct {
+	socket *Socket
+	bytes  []byte
+	then   Writer
 }
 
 // Add queues a write of b for the next Write. b must not be modified before then is called.
 func (u *WriteBatch) Add(s *Socket, b []byte, then Writer) {
-	w := batchedWrite{s, b, then}
-	if s.handsOver() {
-		u.handovers = append(u.handovers, w)
-	} else {
-		u.writes = append(u.writes, w)
-	}
+	u.writes = append(u.writes, batchedWrite{s, b, then})
 }
 
-// Write performs the queued writes in order, and then hands over those that their loops take. It does not
-// block on a full socket.
+// Len returns the number of queued writes.
+func (u *WriteBatch) Len() int { return len(u.writes) }
+
+// Write performs the queued writes in order. It does not block on a full socket.
 func (u *WriteBatch) Write() {
-	performWrites(u.writes)
-	handOver(u.handovers)
-	clear(u.writes)
-	clear(u.handovers)
-	u.writes, u.handovers = u.writes[:0], u.handovers[:0]
-}
-
-// performWrites makes the writes in order. It may modify the list.
-func performWrites(writes []batchedWrite) {
-	for rest := writes; len(rest) > 0; {
-		n := min(len(rest), maxAIOBatch)
-		if n == 1 {
-			rest[0].then.OnWritten(rest[0].socket.TryWrite(rest[0].bytes))
-		} else {
-			submitWrites(rest[:n])
-		}
-		rest = rest[n:]
+	for group := range slices.Chunk(u.writes, maxGroup) {
+		u.submit(group)
 	}
+	clear(u.writes)
+	u.writes = u.writes[:0]
 }
 
-// submitWrites performs all writes with one system call.
-func submitWrites(writes []batchedWrite) {
-	a := acquireAIO()
-	defer a.release()
-	open := writes[:0]
+// submit performs all writes with one system call. It modifies the list.
+func (u *WriteBatch) submit(writes []batchedWrite) {
+	kernel := writes[0].socket.loop.kernel
+	open, transfers := writes[:0], u.transfers
 	for _, w := range writes {
 		if !w.socket.ref() {
 			w.then.OnWritten(0, net.ErrClosed)
 			continue
 		}
-		a.add(aioWrite, w.socket.fd, w.socket.encrypt(w.bytes))
 		open = append(open, w)
+		transfers = append(transfers, Transfer{FD: w.socket.fd, Buffer: w.socket.encrypt(w.bytes)})
 	}
-	for i, result := range a.run() {
-		w := &open[i]
+	kernel.TransferAll(Send, transfers)
+	for i, w := range open {
 		w.socket.unref()
-		n, err := decodeResult(result)
-		w.then.OnWritten(w.socket.finishWrite(w.bytes, n, err))
+		w.then.OnWritten(w.socket.finishWrite(w.bytes, transfers[i].N, transfers[i].Err))
 	}
+	clear(transfers)
+	u.transfers = transfers[:0]
 }

@@ -19,9 +19,20 @@ type writeResult struct {
 
 func (w *writeResult) OnWritten(n int, err error) { w.n, w.err = n, err }
 
+// writeToAll writes one byte to each socket, in one batch.
+func writeToAll(sockets ...*Socket) []writeResult {
+	var b WriteBatch
+	results := make([]writeResult, len(sockets))
+	for i, s := range sockets {
+		b.Add(s, []byte("x"), &results[i])
+	}
+	b.Write()
+	return results
+}
+
 // A WriteBatch writes as much as each socket accepts, also with more sockets than fit in one system call.
 func TestWriteBatch(t *testing.T) {
-	const many, size = 2*maxAIOBatch + 3, 32 << 20
+	const many, size = 2*maxGroup + 3, 32 << 20
 	l := run(t, func([]step.Input) {})
 	var b WriteBatch
 	for round := range 2 {

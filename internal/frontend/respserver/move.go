@@ -1,0 +1,88 @@
+package respserver
+
+// move is what a connection does in a turn of its event loop, or how it waits for one.
+type move uint8
+
+const (
+	moveFeed        move = iota // read, and execute
+	moveBuffer                  // read, and keep the input for later
+	moveDiscard                 // read, and drop the input: a close with unread input would reset the connection
+	moveResume                  // execute buffered input, or cancel a blocking command
+	moveSlice                   // request the next slice of a long reply
+	moveAwaitHangUp             // read nothing, but notice the client's end
+	moveWait                    // read nothing: backpressure
+	moveEnd
+)
+
+// facts are all that decides a connection's move, except the request budget's admission of moveFeed. They are
+// collected anew for each decision, because any goroutine may change them once the connection's lock is released.
+type facts struct {
+	aborted    bool // the server has closed the connection
+	left       bool // the client has closed its side
+	inputEnded bool // and all its input was read
+
+	quitting bool // the session starts no more commands
+	closing  bool // it has replied to all commands that it will run
+	sent     bool // those replies have left, or can't
+
+	full, runnable, multiRound, awaitsOthers bool // see resp.Session
+
+	streaming   bool // a long reply needs its next slice
+	wantsOutput bool // the client has read most of the last one
+	behind      bool // unread replies exceed the client's share
+	farBehind   bool // they exceed half of Config.MaxOutput
+
+	holdsLittle bool // its input is exempt from the request budget
+	mayBuffer   bool // that budget has room for input that is not executed
+}
+
+// take returns the move for input that has just been read. That may differ from the move that asked for the read.
+func (f facts) take() move {
+	switch {
+	case f.aborted, f.inputEnded, f.quitting, f.closing:
+		return moveDiscard
+	case f.full, f.awaitsOthers, f.behind && (f.mayBuffer || f.farBehind):
+		return moveBuffer
+	}
+	return moveFeed
+}
+
+// next returns the move of a connection without new input.
+func (f facts) next() move {
+	takesInput := !f.inputEnded && !f.quitting && !f.multiRound
+	awaitsReader := f.behind || f.streaming && f.full
+	switch {
+	case f.aborted, f.closing && f.sent:
+		return moveEnd
+	case f.closing:
+		return f.wait()
+	case f.awaitsOthers && f.runnable: // no backpressure delays the cancellation of a blocking command
+		return moveResume
+	case f.streaming && f.wantsOutput:
+		return moveSlice
+	case awaitsReader && takesInput && f.mayBuffer:
+		return moveBuffer
+	case f.behind && !f.multiRound && (f.inputEnded || f.farBehind):
+		return f.wait()
+	case f.runnable:
+		return moveResume
+	case f.awaitsOthers && takesInput && (f.holdsLittle || f.mayBuffer): // the client's end may be behind its input
+		return moveBuffer
+	case f.full, f.awaitsOthers, f.quitting, f.inputEnded:
+		return f.wait()
+	}
+	return moveFeed
+}
+
+// wait returns the move of a connection that can neither run a command nor keep input.
+func (f facts) wait() move {
+	switch {
+	case f.inputEnded:
+		return moveWait
+	case f.quitting, f.closing:
+		return moveDiscard
+	case f.awaitsOthers && !f.left:
+		return moveAwaitHangUp
+	}
+	return moveWait
+}

@@ -170,17 +170,20 @@ func (r *Router) proxy(conn net.Conn, to raftnode.ProxyConn, leader int) {
 		return
 	}
 	defer r.removeProxied(conn)
+	inputEnded := make(chan struct{})
 	r.tasks.Go(func() {
 		defer resetProxy(to)
-		err := copyStream(to, conn)
-		if err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-			err = to.CloseWrite()
+		err := copyStream(&leaderInput{to: to, output: output}, conn)
+		close(inputEnded)
+		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+			conn.Close()
+			return
 		}
-		if err == nil {
-			awaitReset(conn, done)
-		}
+		endLeaderInput(to)
+		awaitReset(conn, done)
 	})
 	_ = copyStream(output, to)
+	awaitSent(conn, inputEnded)
 }
 
 // copyStream is io.Copy with a small buffer that is replaced by a large one only while data streams.

@@ -1,0 +1,405 @@
+//go:build linux && !portable
+
+package respserver
+
+import (
+	"crypto/tls"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/frontend/resp"
+	"github.com/distributedstorage/ds/internal/frontend/resp/resptest"
+	"github.com/distributedstorage/ds/internal/sys/certs"
+	"github.com/distributedstorage/ds/internal/test/require"
+	"github.com/distributedstorage/ds/internal/transport/netpoll"
+)
+
+var (
+	modelSeeds = flag.Int("seeds", 300, "number of seeds of TestConnectionModel")
+	firstSeed  = flag.Int("first", 1, "its first seed")
+)
+
+// The rare states, each of which some seed must reach.
+const (
+	staleRead      = "bytes arrive for a connection that no longer wants them"
+	hangUpAwaited  = "a connection awaits its client's end without reading"
+	readThrottled  = "the request budget stops a read"
+	goneWhileHeld  = "a client is gone while its command is held"
+	closeLingers   = "a closing connection waits for the kernel"
+	writeDelegated = "a loop writes the replies of another's step"
+)
+
+var rareStates = []string{staleRead, hangUpAwaited, readThrottled, goneWhileHeld, closeLingers, writeDelegated}
+
+// TestConnectionModel runs the real loops, connections, outboxes and sessions over a fake kernel and engine. A seed
+// draws the limits, the clients and the order of all events. Each client's commands must run once and in order, and it
+// must get exactly its replies. Whenever nothing is left to do, each connection must wait as its facts demand, which
+// finds a lost wake-up without a timeout.
+//
+//	go test ./internal/frontend/respserver -run ConnectionModel -seeds 20000 -first 1000000
+func TestConnectionModel(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // a new goroutine waits until its parent parks
+	dir := t.TempDir()
+	require.Success(t)(certs.Generate(dir, []string{"127.0.0.1"}))
+	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, certs.CertFile), filepath.Join(dir, certs.KeyFile))
+	require.NoError(t, err)
+	reached := map[string]int{}
+	for seed := *firstSeed; seed < *firstSeed+*modelSeeds && !t.Failed(); seed++ {
+		synctest.Test(t, func(t *testing.T) {
+			m := newModel(t, seed, reached)
+			defer m.stop()
+			for range 1 + m.rand.IntN(6) {
+				m.connect(pair)
+			}
+			m.run()
+		})
+	}
+	for _, state := range rareStates {
+		if reached[state] == 0 && *modelSeeds >= 100 && !t.Failed() {
+			t.Errorf("no seed has reached this state: %s", state)
+		}
+	}
+	t.Log(reached)
+}
+
+type model struct {
+	t       *testing.T
+	seed    int
+	rand    *rand.Rand
+	reached map[string]int
+	host    fakeHost
+	engine  modelEngine
+	server  *Server
+	clients []*modelClient
+
+	confirmRound func() // nil unless a ReadIndex round is in progress
+	limitRaised  bool   // the request budget has grown, which wakes no connection
+}
+
+func (m *model) pick(values ...int) int { return values[m.rand.IntN(len(values))] }
+
+func newModel(t *testing.T, seed int, reached map[string]int) *model {
+	m := &model{t: t, seed: seed, rand: rand.New(rand.NewPCG(uint64(seed), 0)), reached: reached}
+	m.host.rand, m.host.afterRead = rand.New(rand.NewPCG(uint64(seed), 1)), m.noteRead
+	m.host.scheduler.parked = map[int]parkedGoroutine{}
+	m.engine = modelEngine{core: resptest.New(func() int64 { return 1 }), clients: map[step.ConnID]Replies{}}
+	m.engine.onDetach = func(id step.ConnID) { m.clients[id-1].detached = true }
+	m.engine.losesSnapshot = m.drawSnapshotLoss
+	var loops []*netpoll.Loop
+	for i := range m.pick(1, 1, 2) {
+		loops = append(loops, netpoll.NewOn(&fakeKernel{fakeHost: &m.host, loop: i}, m.pick(1, 2, 3, 1000)))
+	}
+	m.server = New(m.drawConfig(loops))
+	m.engine.own = resp.New(0, new(resp.DefaultLimits()), probeHost{(*host)(m.server)})
+	m.engine.run("RPUSH", modelList, modelElement)
+	for i, l := range loops {
+		go l.Run(func(batch []step.Input) { m.submit(i, batch) })
+	}
+	return m
+}
+
+func (m *model) drawConfig(loops []*netpoll.Loop) Config {
+	cfg := testConfig(&m.engine, loops)
+	cfg.Settings.RequestBytes = int64(m.pick(2, 4, 8, 1000) * exemptBytes)
+	cfg.Settings.ReplyBytes = int64(m.pick(4, 1000) * exemptBytes)
+	cfg.PauseOutput, cfg.ReadAhead = m.pick(100, exemptBytes, 1<<20), m.pick(100, 2*exemptBytes, 1<<20)
+	cfg.MaxOutput, cfg.LongestReply = m.pick(exemptBytes, 1<<20), 1<<30 // no client is evicted
+	cfg.Limits.MaxPending, cfg.Limits.MaxOut = m.pick(1, 3, 1000), m.pick(100, 1<<20)
+	cfg.writesInPlace = m.pick(0, 1, 8)
+	if m.rand.IntN(3) == 0 {
+		cfg.ConfirmLeadership = func(yes func()) { m.confirmRound = yes }
+	}
+	return cfg
+}
+
+// submit is a step of the engine. Anything may happen between a connection's turn and its next action.
+func (m *model) submit(loop int, batch []step.Input) {
+	m.server.StartReadIndex()
+	for i := range batch {
+		m.engine.execute(&batch[i])
+	}
+	m.host.scheduler.park(loop, always)
+}
+
+func (m *model) connect(cert tls.Certificate) {
+	near, far := net.Pipe()
+	n := len(m.clients)
+	k := &modelClient{
+		name: fmt.Sprint("client", n), ending: ending(m.rand.IntN(int(endings))), readsLate: m.rand.IntN(3) == 0, heldAt: -1,
+		socket: &fakeSocket{Conn: near, fd: firstFD + n, capacity: m.pick(2000, exemptBytes, 1<<20)},
+	}
+	var accepted net.Conn = k.socket
+	if m.rand.IntN(5) == 0 {
+		curves := []tls.CurveID{tls.CurveP256}
+		server := tls.Server(netpoll.NewTLSTransport(k.socket), &tls.Config{Certificates: []tls.Certificate{cert}, SessionTicketsDisabled: true})
+		k.wire.Conn, k.tls = far, tls.Client(&k.wire, &tls.Config{InsecureSkipVerify: true, CurvePreferences: curves})
+		go func() { _ = server.Handshake() }()
+		require.NoError(m.t, k.tls.Handshake())
+		synctest.Wait()
+		k.wire.Conn, accepted = nil, server
+	}
+	k.writeScript(m.rand)
+	m.clients = append(m.clients, k)
+	m.server.serveConn(accepted)
+	k.conn = m.server.findConn(m.engine.last)
+}
+
+func (m *model) fail(k *modelClient, format string, args ...any) {
+	m.t.Helper()
+	m.t.Fatalf("seed %d: %s: %s\nending %d, TLS %t, %+v",
+		m.seed, k.name, fmt.Sprintf(format, args...), k.ending, k.tls != nil, k.conn.collectFacts())
+}
+
+func (c *Conn) collectFacts() facts {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.collectFactsLocked()
+}
+
+// run lets events happen until none is possible. Disturbances end after a while, and then every client must finish.
+func (m *model) run() {
+	const maxEvents = 1_000_000
+	disturbed, rarity := m.pick(0, 100, 300, 1000), m.pick(20, 100)
+	for n := 0; ; n++ {
+		synctest.Wait()
+		m.observe()
+		events := m.listEvents(n < disturbed)
+		switch {
+		case n == maxEvents:
+			m.t.Fatalf("seed %d: the events never end", m.seed)
+		case n < disturbed && (len(events) == 0 || m.rand.IntN(rarity) == 0):
+			m.disturb()
+		case n == disturbed:
+			m.calmDown()
+		case len(events) > 0:
+			events[m.rand.IntN(len(events))]()
+		case !m.reapLingering():
+			m.checkOutcomes()
+			return
+		}
+	}
+}
+
+// listEvents returns the possible events. The router's are repeated, so that it often runs out of work.
+func (m *model) listEvents(disturbed bool) (events []func()) {
+	e := &m.engine
+	for _, id := range m.host.scheduler.listReady() {
+		events = append(events, func() { m.host.scheduler.resume(id) })
+	}
+	if len(e.unflushed) > 0 {
+		events = append(events, m.flushReplies)
+	}
+	if m.seed%2 == 0 {
+		events = slices.Repeat(events, 4)
+	}
+	if len(e.replies) > 0 {
+		events = append(events, func() { e.deliverReply(m.rand.IntN(len(e.replies))) })
+	}
+	if len(e.waiters) > 0 && !disturbed {
+		events = append(events, m.serveWaiter)
+	}
+	if yes := m.confirmRound; yes != nil {
+		events = append(events, func() { m.confirmRound = nil; yes() })
+	}
+	for _, k := range m.clients {
+		if k.canSend() {
+			events = append(events, func() { k.send(m.rand) })
+		}
+		if k.canRead() {
+			events = append(events, func() {
+				if err := k.read(m.rand); err != nil {
+					m.fail(k, "%v", err)
+				}
+			})
+		}
+	}
+	return events
+}
+
+func (m *model) serveWaiter() {
+	if n := len(m.engine.waiters); n > 0 {
+		m.engine.serveWaiter(m.rand.IntN(n))
+	}
+}
+
+func (m *model) flushReplies() {
+	var b netpoll.WriteBatch
+	for _, to := range m.engine.unflushed {
+		to.Flush(&b)
+	}
+	m.engine.unflushed = nil
+	b.Write()
+}
+
+// disturb makes one of the events that come from outside a connection.
+func (m *model) disturb() {
+	k := m.clients[m.rand.IntN(len(m.clients))]
+	switch n := m.rand.IntN(40); {
+	case n == 0 && m.seed%3 == 0:
+		k.harmed = true
+		k.socket.reset()
+	case n == 1 && m.seed%3 == 0:
+		k.harmed = true
+		k.conn.close(reasonIdle)
+	case n == 2 && m.seed%3 == 0:
+		k.harmed = true
+		k.conn.stop()
+	case n < 6 && m.seed%5 == 0:
+		m.limitRaised = true
+		m.server.ShareMemory(int64(m.pick(-1<<20, 0, 1<<20)))
+	case n < 12 && m.seed%4 < 2:
+		(*host)(m.server).Pause(time.Hour.Milliseconds(), n%2 == 0)
+	case n < 15:
+		(*host)(m.server).Unpause()
+	case n < 25:
+		m.serveWaiter()
+	case n < 30:
+		k.conn.socket.Wake()
+	}
+}
+
+func (m *model) drawSnapshotLoss(id step.ConnID) bool {
+	loses := m.seed%3 == 0 && m.rand.IntN(10) == 0
+	if loses {
+		m.clients[id-1].harmed = true
+	}
+	return loses
+}
+
+func (m *model) calmDown() {
+	(*host)(m.server).Unpause()
+	for _, k := range m.clients {
+		k.readsLate = false
+	}
+}
+
+// reapLingering runs the reaper, and reports whether that has given a loop work. The clock stands still, so no
+// client is stalled.
+func (m *model) reapLingering() bool {
+	m.server.closeStalled(monoMillis())
+	return len(m.host.scheduler.listReady()) > 0 && slices.ContainsFunc(m.clients, func(k *modelClient) bool {
+		return !k.detached && k.conn.collectFacts().sent
+	})
+}
+
+func (m *model) noteRead(s *fakeSocket) {
+	f := m.clients[s.fd-firstFD].conn.collectFacts()
+	if actions[f.next()] != netpoll.Read {
+		m.reached[staleRead]++
+	}
+}
+
+// observe checks the connections between two events.
+func (m *model) observe() {
+	idle := len(m.host.scheduler.listReady()) == 0 && len(m.engine.unflushed) == 0
+	for _, k := range m.clients {
+		if k.detached {
+			continue
+		}
+		k.wasHeld = k.wasHeld || m.server.pause.checks.Load() != 0
+		if k.conn.flushDue.Load() {
+			m.reached[writeDelegated]++
+		}
+		if k.socket.hasHungUp() && k.conn.mu.session.State().Paused {
+			m.reached[goneWhileHeld]++
+		}
+		if idle {
+			m.checkGone(k)
+			m.checkWait(k)
+		}
+	}
+}
+
+// checkGone requires that an idle router has noticed the end of a client whose command waits for others.
+func (m *model) checkGone(k *modelClient) {
+	f := k.conn.collectFacts()
+	if !k.socket.hasHungUp() || !f.awaitsOthers {
+		return
+	}
+	if m.engine.findWaiter(k.conn.id) >= 0 {
+		m.fail(k, "it is gone, and still waits for a job")
+	}
+	if k.conn.mu.session.State().Paused && k.heldAt < 0 {
+		k.heldAt = len(m.readLog(k))
+	}
+}
+
+// checkWait requires that a connection of an idle router waits for the event that its facts ask for.
+func (m *model) checkWait(k *modelClient) {
+	c, reads := k.conn, k.socket.interest&unix.EPOLLIN != 0
+	f := c.collectFacts()
+	want := f.next()
+	if !reads {
+		want, _ = c.planMove()
+	}
+	cancels := f.awaitsOthers && f.runnable
+	awaitsClient := c.out.Pending() > 0 && !cancels // its limits may have grown, but the writer will wake it
+	var right bool
+	switch want {
+	case moveFeed:
+		right = reads || awaitsClient || m.limitRaised
+	case moveDiscard:
+		right = reads
+	case moveResume, moveSlice:
+		right = awaitsClient
+	case moveEnd:
+		right = c.isOutboxDone() && !f.inputEnded && !f.aborted // the reaper will find that the kernel is done
+	case moveBuffer: // no wake-up tells that the budget has room for input that can't run yet
+		right = reads || !f.awaitsOthers || f.left || k.socket.interest&unix.EPOLLRDHUP != 0
+	case moveAwaitHangUp:
+		m.reached[hangUpAwaited]++
+		right = reads || k.socket.interest&unix.EPOLLRDHUP != 0
+	case moveWait:
+		right = true
+	}
+	if !right {
+		m.fail(k, "nothing will wake it for move %d", want)
+	}
+	if want == moveWait && c.throttled.Load() {
+		m.reached[readThrottled]++
+	}
+	if f.closing && c.isOutboxDone() && !f.sent {
+		m.reached[closeLingers]++
+	}
+}
+
+func (m *model) readLog(k *modelClient) string { return string(m.engine.run("GET", k.name).body) }
+
+func (m *model) checkOutcomes() {
+	for _, k := range m.clients {
+		if err := k.checkOutcome(m.readLog(k)); err != nil {
+			m.fail(k, "%v", err)
+		}
+	}
+}
+
+// stop ends all goroutines, and requires that the connections have returned their memory.
+func (m *model) stop() {
+	runUntilIdle := func() {
+		for synctest.Wait(); len(m.host.scheduler.listReady()) > 0; synctest.Wait() {
+			m.host.scheduler.resume(m.host.scheduler.listReady()[0])
+		}
+	}
+	for _, k := range m.clients {
+		k.conn.close(reasonStopped)
+	}
+	runUntilIdle()
+	for _, l := range m.server.cfg.Loops {
+		l.Close()
+	}
+	runUntilIdle()
+	if used := m.server.ClientBytes(); used != 0 {
+		m.t.Errorf("seed %d: %d bytes of the budgets are still in use", m.seed, used)
+	}
+}

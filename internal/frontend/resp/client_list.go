@@ -18,6 +18,7 @@ func (d *clientDirectory) describeSelf(c *Client) {
 	st := &d.client.State
 	c.Name, c.User, c.LibName, c.LibVersion, c.Command = st.Name, st.User, st.LibName, st.LibVersion, st.Command
 	c.DB, c.Resp3, c.NoEvict, c.NoTouch, c.Subscriptions = st.DB, st.Resp3, st.NoEvict, st.NoTouch, st.Subscriptions
+	c.Blocking = st.Blocking
 	c.InputBytes, c.OutputBytes, c.IdleSeconds = d.client.batchBytes, d.replies.unsentBytes(), 0
 }
 

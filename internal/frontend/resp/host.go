@@ -71,7 +71,7 @@ type ClientHost interface {
 	Addr(id step.ConnID) string
 	// Clients returns all connections, ordered by ID.
 	Clients() []Client
-	// Kill closes another client's connection. It returns false if there is no such connection.
+	// Kill closes a client's connection at once. It returns false if there is no such connection.
 	Kill(id step.ConnID) bool
 	// ReportSuspicious warns the operator that a connection behaves like an attacker. For SpeaksHTTP
 	// it also closes the connection, without a reply.
@@ -236,7 +236,7 @@ type Client struct {
 	NoTouch       bool
 	Paused        bool
 	Blocked       bool
-	Awaited       *AwaitedKeys // valid if Blocked
+	Blocking      *BlockingCommand // see State
 	Subscriptions Subscriptions
 	InputBytes    int
 	OutputBytes   int

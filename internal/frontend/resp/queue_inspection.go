@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 
@@ -8,34 +9,49 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// AwaitedKeys holds the keys for which a blocking command waits. It is immutable.
-type AwaitedKeys struct{ names []string }
+// BlockingCommand is a copy of a blocking command, which other sessions inspect. It is immutable.
+type BlockingCommand struct {
+	cmd  *commandSpec
+	argv [][]byte
+}
 
-// The limits on the keys that a session records for DS BLOCKED.
+// maxRetainedBlockingBytes is the size of the longest blocking command whose copy outlives it.
+const maxRetainedBlockingBytes = 16 << 10
+
+// copyBlocking returns a copy of a blocking command. It does not allocate if a worker repeats its command.
+func (h *keyHandler) copyBlocking(c *call) *BlockingCommand {
+	if old := h.latestBlocking; old != nil && slices.EqualFunc(old.argv, c.argv, bytes.Equal) {
+		return old
+	}
+	argv, _ := cloneArgv(c.argv)
+	b := &BlockingCommand{cmd: c.cmd, argv: argv}
+	if c.size <= maxRetainedBlockingBytes {
+		h.latestBlocking = b
+	}
+	return b
+}
+
+// The limits on the keys that DS BLOCKED lists for one client.
 const (
 	maxAwaitedKeys  = 256
 	maxAwaitedBytes = 16 << 10
 )
 
-// recordAwaited records the keys of a blocking command. It does not allocate if a worker repeats its command.
-func (c *call) recordAwaited() {
-	from, to := c.cmd.CountedKeys(c.argv)
-	if c.cmd.name == "blmove" || c.cmd.name == "brpoplpush" {
+// awaitedKeys returns the keys for which the command waits, within those limits.
+func (b *BlockingCommand) awaitedKeys() (names []string) {
+	from, to := b.cmd.CountedKeys(b.argv)
+	if b.cmd.name == "blmove" || b.cmd.name == "brpoplpush" {
 		from, to = 1, 2 // without the destination
 	} else if from == to {
-		from, to = c.cmd.First, c.cmd.LastKey(len(c.argv))+1
+		from, to = b.cmd.First, b.cmd.LastKey(len(b.argv))+1
 	}
-	keys := c.argv[from:min(to, from+maxAwaitedKeys)]
-	if old := c.client.Awaited; old != nil && slices.EqualFunc(old.names, keys, func(a string, b []byte) bool { return a == string(b) }) {
-		return
-	}
-	names, size := make([]string, 0, len(keys)), 0
-	for _, key := range keys {
+	size := 0
+	for _, key := range b.argv[from:min(to, from+maxAwaitedKeys)] {
 		if size += len(key); size <= maxAwaitedBytes {
 			names = append(names, string(key))
 		}
 	}
-	c.client.Awaited = &AwaitedKeys{names}
+	return names
 }
 
 // maxBlockedRows limits the reply of DS BLOCKED.
@@ -54,10 +70,10 @@ func (h *clientHandler) blocked(c *call) {
 	var rows []*row
 	index := map[place]*row{}
 	for i, client := range h.clients.list() {
-		if !client.Blocked || client.Awaited == nil || client.ID == c.client.id {
+		if !client.Blocked || client.Blocking == nil || client.ID == c.client.id {
 			continue
 		}
-		for _, key := range client.Awaited.names {
+		for _, key := range client.Blocking.awaitedKeys() {
 			at := place{client.DB, key}
 			if r := index[at]; r != nil && r.lastClient != i { // a command may repeat a key
 				r.clients, r.lastClient = r.clients+1, i

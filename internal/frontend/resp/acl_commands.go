@@ -9,7 +9,6 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/acl"
 	"github.com/distributedstorage/ds/internal/command/spec"
-	"github.com/distributedstorage/ds/internal/frontend/pubsub"
 )
 
 // aclHandler implements the ACL subcommands, which manage users. The authenticator enforces their
@@ -22,6 +21,8 @@ type aclHandler struct {
 	}
 	auth    *authenticator
 	clients *clientDirectory
+
+	checkedChanges int // acl.Users.Changes at the latest call of recheckAccess
 }
 
 func (h *aclHandler) whoAmI(c *call) {
@@ -102,30 +103,6 @@ func (h *aclHandler) delUser(c *call) {
 	})
 	c.reply(appendInt(c.buffer(), n))
 	h.disconnectRevoked()
-}
-
-// disconnectRevoked closes the connections of deleted users, and of clients with a subscription that their
-// user is no longer permitted. The other clients get their new permissions with their next batch of
-// commands; this client gets them at once.
-func (h *aclHandler) disconnectRevoked() {
-	h.clients.kill(&clientFilter{predicate: func(c *Client) bool {
-		u := h.auth.findUser([]byte(c.User))
-		return u == nil || u.IfRestricted() != nil && !h.maySubscribe(u, c)
-	}})
-	h.auth.reloadUser()
-}
-
-// maySubscribe reports whether u is permitted all of the subscriptions of c.
-func (h *aclHandler) maySubscribe(u *acl.User, c *Client) (permitted bool) {
-	permitted = true
-	h.host.WithBroker(func(b *pubsub.Broker) {
-		for _, k := range []pubsub.Kind{pubsub.Channel, pubsub.Pattern, pubsub.Shard} {
-			for _, name := range b.SubscriptionNames(c.ID, k) {
-				permitted = permitted && u.AllowsChannel(name, k == pubsub.Pattern)
-			}
-		}
-	})
-	return permitted
 }
 
 const errNoUsersFile = "ERR This Redis instance is not configured to use an ACL file. Start the router with --users-file."

@@ -58,6 +58,7 @@ func (a *authenticator) authenticate(c *call, name, password []byte) bool {
 		return false
 	}
 	c.client.User, c.client.user, c.client.authenticated = u.Name, u.IfRestricted(), true
+	c.client.gainedAccess = true
 	return true
 }
 

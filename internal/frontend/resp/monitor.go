@@ -22,6 +22,7 @@ type monitorHandler struct {
 func (h *monitorHandler) monitor(c *call) {
 	if !c.client.Subscriptions.Monitoring {
 		c.client.Subscriptions.Monitoring = true
+		c.client.gainedAccess = true
 		h.host.WithBroker(func(b *pubsub.Broker) { b.Monitor(c.client.id, true) })
 	}
 	c.ok()

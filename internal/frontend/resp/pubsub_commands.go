@@ -27,6 +27,7 @@ const errSubscriptionLimit = "ERR the subscriptions of all clients exceed the me
 
 func (h *pubsubHandler) subscribe(c *call) {
 	k, b := subscriptionKind(c.cmd), c.buffer()
+	c.client.gainedAccess = true
 	for _, name := range c.argv[1:] {
 		subscribed := false
 		h.host.WithBroker(func(broker *pubsub.Broker) {

@@ -1,6 +1,7 @@
 package respserver
 
 import (
+	"sync/atomic"
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/command/acl"
@@ -60,5 +61,23 @@ func TestUserAddedDuringSaveSurvivesARestart(t *testing.T) {
 	require.Equal(t, s.UsersReplaced(), false)
 	for _, name := range []string{"first", "before", "during"} {
 		require.Equal(t, s.users.mu.Find(name) != nil, true)
+	}
+}
+
+// The session that changes a user can't see a command of a batch that another loop is still executing.
+func TestPermissionIsRevokedDuringBatch(t *testing.T) {
+	var port atomic.Pointer[Server]
+	s, _ := startPort(t, func(c *Config) {
+		c.Observe = func(e Event) {
+			if e.Kind == EventSuspect { // the wrong password, in the middle of the batch
+				port.Load().users.withUsers(func(us *acl.Users) { us.Set(acl.Default, []string{"resetchannels"}) })
+			}
+		}
+	})
+	port.Store(s)
+	k := dial(t, s)
+	k.send("AUTH nobody wrong\r\nSUBSCRIBE news\r\n")
+	if reply, err := k.in.ReadString('\n'); err == nil {
+		t.Errorf("got %q, want the end of the connection", reply)
 	}
 }

@@ -241,9 +241,9 @@ func (h *transactionHandler) exec(c *call) {
 	m.reset()
 }
 
-// runAhead runs CLIENT KILL before the atomic step, which would otherwise hand what it pushes to a blocked client
-// that is about to be killed. It passes no command that the session runs later and whose result it could change.
-// The caller must rule out WATCH, because an aborted transaction kills no client.
+// runAhead runs CLIENT KILL and changes of users before the atomic step, which would otherwise hand what it pushes
+// to a blocked client that is about to be killed. It passes no command that the session runs later and whose result
+// it could change. The caller must rule out WATCH, because an aborted transaction has no effect.
 func (h *transactionHandler) runAhead(client *clientState) {
 	for i := range h.tx.commands {
 		switch it := &h.tx.commands[i]; {

@@ -54,6 +54,8 @@
 //   - clients that disconnect mid-command, send pipelines of 10,000 commands, read slowly, or stall within
 //     large values: TestClientsVanishMidCommand, TestDeepPipelines, TestSlowReaders,
 //     TestStalledClientsAreDisconnected
+//   - clients that close, half-close or reset while they are paused or blocked, or that quit before they have read
+//     their replies: TestConnectionEnds, TestConnectionEndsOverEncryptedLinks
 //
 // TestHostileClients measures the effect of abusive clients on the others. Pass -full for the full size.
 //

@@ -122,3 +122,15 @@ func TestHeldCommandsGetTheNewPermissions(t *testing.T) {
 		expect(t, oneLine(r.takeOutput()), denied)
 	})
 }
+
+// DS BLOCKED lists the keys for which a client waits, which are fewer than those that need a permission.
+func TestAwaitedKeys(t *testing.T) {
+	for line, want := range map[string]string{
+		"BLPOP a b 0": "a b", "BLMOVE a b LEFT LEFT 0": "a", "BLMPOP 0 2 a b LEFT": "a b", "XREAD BLOCK 0 STREAMS a b $ $": "a b",
+	} {
+		r := newRig(nil)
+		r.hold = true
+		r.feed([]byte(line + "\r\n"))
+		expect(t, strings.Join(r.s.State().Blocking.awaitedKeys(), " "), want)
+	}
+}

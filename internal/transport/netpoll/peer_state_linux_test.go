@@ -27,3 +27,23 @@ func TestUnixSocketIsResetByUnreadOutput(t *testing.T) {
 		require.Equal(t, inspectPeer(router), PeerState{Reset: unread})
 	}
 }
+
+func TestClosedWindowIsNoSilence(t *testing.T) {
+	for name, c := range map[string]struct {
+		info         unix.TCPInfo
+		unackedBytes int
+		silent       bool
+	}{
+		"no output":               {unix.TCPInfo{}, 0, true},
+		"unanswered data":         {unix.TCPInfo{Unacked: 1, Last_data_sent: 3000}, 1, true},
+		"data beyond the window":  {unix.TCPInfo{Unacked: 1, Last_data_sent: 9001}, 1, false},
+		"answered window probes":  {unix.TCPInfo{Last_data_sent: 20_000}, 1, false},
+		"one lost window probe":   {unix.TCPInfo{Last_data_sent: 20_000, Probes: 1}, 1, false},
+		"more lost window probes": {unix.TCPInfo{Last_data_sent: 20_000, Probes: 2}, 1, true},
+	} {
+		c.info.Last_ack_recv, c.info.Last_data_recv = 9000, 30_000
+		if got := measureSilence(&c.info, c.unackedBytes).Milliseconds(); c.silent && got != 9000 || !c.silent && got != 0 {
+			t.Errorf("%s: the silence is %d ms", name, got)
+		}
+	}
+}

@@ -2,4 +2,9 @@
 
 package netpoll
 
+// CanInspectPeers reports whether the kernel tells what PeerState needs.
+func CanInspectPeers() bool { return false }
+
 func inspectPeer(int) PeerState { return PeerState{} }
+
+func probePeer(int, bool) {}

@@ -4,15 +4,20 @@
 // A job is confirmed by the first of:
 //
 //   - the connection's next pop from a job queue, or QUIT;
-//   - a window in which the connection stays open, after TCP has acknowledged the reply;
+//   - a window in which the connection stays open, after TCP has acknowledged the reply, and at whose end the
+//     client's host still answers;
 //   - an orderly close by the client after that acknowledgement, unless the job returns on close.
 //
 // Neither the acknowledgement alone nor any other command confirms a job: Celery and RQ drop a job that they
 // have read if one of their next commands fails. So a job can still be lost if CLIENT PAUSE keeps them from
 // recording it, and then a router stops.
 //
-// Only Linux reports the acknowledgement. After 10 s without one, the router closes the connection. A reset, as
-// from Jedis, confirms nothing. A planned stop waits up to 3 s for confirmations, and returns the other jobs.
+// A dead connection looks open, so the kernel probes a client while it has a job. The router closes the connection
+// after 7 s without an answer, or 10 s without an acknowledgement of the reply. Only Linux reports either. A load
+// balancer answers in its clients' place, and must itself detect a dead one within the window.
+//
+// A reset, as from Jedis, confirms nothing. A planned stop shortens the window to 2 s unless it is longer than
+// the default, waits up to 3 s for confirmations, and returns the other jobs.
 // Above --journal-budget or --large-budget of unconfirmed jobs, pops block or get BUSY.
 //
 // The package does no I/O and reads no clock. A position is a count of the bytes of a connection's output.

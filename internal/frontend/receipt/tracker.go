@@ -3,6 +3,21 @@ package receipt
 // UnackedMillis is how long a job's reply may go without any progress of TCP's acknowledgement.
 const UnackedMillis = 10_000
 
+const (
+	// probeAfterMillis is the age of a job from which its client is probed. Most jobs are confirmed sooner, and cost no
+	// probing. A follower learns of the need within two status intervals, and so before the first probe is due.
+	probeAfterMillis = 300
+	// AnswerMillis is how long a probed client may send nothing before it counts as silent: the second between two
+	// probes, and a round trip. A longer round trip only delays a confirmation until the next answer.
+	AnswerMillis = 1200
+	// SilenceMillis is how long a client with a job may send nothing before it counts as dead. TCP retransmits after 0.2,
+	// 0.6, 1.4, 3.0 and 6.2 s, so an outage of 3 s can last until the fifth attempt.
+	SilenceMillis = 7000
+	// proxyReportMillis is the time within which a follower has reported a client's lag, or is known to be away. The
+	// shortest window relies on the same.
+	proxyReportMillis = 2000
+)
+
 // CloseMillis is how long a close must go without a reset to count as orderly. A reset follows the end of the input
 // if a TLS client leaves a reply unread, or if the close and a reply have crossed in a follower.
 const CloseMillis = 400
@@ -24,6 +39,7 @@ type Tracker struct {
 	ackedPosition int64 // at the last tick
 	stalledMillis int64 // for which a job has been unacknowledged, and ackedPosition unchanged
 	proxyAcked    int64 // Tick.ProxyAcked at the last tick
+	heardAt       int64 // value of now from which the client's silence counts
 	claimed       int64 // see ConfirmOnceWritten
 
 	closing       bool  // see BeginClose
@@ -33,6 +49,7 @@ type Tracker struct {
 
 type trackedJob struct {
 	Job
+	addedAt int64 // Tracker.now at Add
 	ackedAt int64 // Tracker.now at the start of its window
 }
 
@@ -42,8 +59,8 @@ type Tick struct {
 	WindowMillis  int64
 	Written       int64 // position up to which the socket has taken the output
 	Acked         int64 // position up to which TCP has acknowledged it
-	ProxyAway     bool  // the connection passes through a follower that is away
-	ProxyLags     bool  // that follower still waits for the client's acknowledgement, so Acked proves nothing
+	Silent        bool  // nothing has come from the client for AnswerMillis, so time confirms nothing
+	ProxyLags     bool  // a follower may still wait for the client's acknowledgement, so Acked proves nothing
 	ProxyAcked    int64 // if so, a number that grows with the client's acknowledgements
 	Reset         bool  // the connection has failed
 	AwaitsStore   bool  // the store delays the command that records a job, so neither time nor a close confirms
@@ -53,7 +70,17 @@ type Tick struct {
 func (t *Tracker) Len() int { return len(t.jobs) }
 
 // Add records a reply that has joined the output, behind those added before.
-func (t *Tracker) Add(j Job) { t.jobs = append(t.jobs, trackedJob{Job: j}) }
+func (t *Tracker) Add(j Job) {
+	if len(t.jobs) == 0 {
+		t.heardAt = t.now // nothing has asked the client for an answer so far
+	}
+	t.jobs = append(t.jobs, trackedJob{Job: j, addedAt: t.now})
+}
+
+// NeedsProbes reports whether the caller must make the client answer each second, so that Tick.Silent is meaningful.
+func (t *Tracker) NeedsProbes() bool {
+	return len(t.jobs) > 0 && t.now-t.jobs[0].addedAt >= probeAfterMillis
+}
 
 // OnPop handles a pop from a job queue, or QUIT. written is the position up to which the socket had taken the
 // output when the command was read. A pipelined pop says nothing about later replies.
@@ -84,12 +111,10 @@ func (t *Tracker) Revoke() {
 // OnTick confirms the jobs whose window has passed. If it reports that the client is unreachable, the caller
 // must close the connection, which returns the other jobs.
 func (t *Tracker) OnTick(tick Tick, confirm func(id uint64)) (unreachable bool) {
-	if tick.ProxyAway {
-		return t.abandon() // the kernel of a frozen follower still acknowledges
-	}
 	t.now += tick.ElapsedMillis
 	if tick.ProxyLags {
-		tick.Acked, t.acked = 0, 0
+		tick.Acked = 0
+		t.cancelRecentWindows()
 	}
 	t.OnPop(min(t.claimed, tick.Written), confirm)
 	switch {
@@ -97,11 +122,19 @@ func (t *Tracker) OnTick(tick Tick, confirm func(id uint64)) (unreachable bool) 
 		t.abandon()
 	case !t.closing:
 		t.advanceWindows(tick, confirm)
-		return t.checkProgress(tick)
+		return t.checkSilence(tick) || t.checkProgress(tick)
 	case t.now >= t.closeAt && !tick.AwaitsStore:
 		t.OnOrderlyClose(min(t.closePosition, tick.Acked), confirm)
 	}
 	return false
+}
+
+// cancelRecentWindows takes back the acknowledgements that may have come only from a follower's kernel. The others
+// stay, or a client that is slow to read a later reply would lose its connection.
+func (t *Tracker) cancelRecentWindows() {
+	for t.acked > 0 && t.now-t.jobs[t.acked-1].ackedAt < proxyReportMillis {
+		t.acked--
+	}
 }
 
 func (t *Tracker) advanceWindows(tick Tick, confirm func(id uint64)) {
@@ -109,12 +142,22 @@ func (t *Tracker) advanceWindows(tick Tick, confirm func(id uint64)) {
 		t.jobs[t.acked].ackedAt = t.now
 		t.acked++
 	}
-	if tick.AwaitsStore {
+	if tick.AwaitsStore || tick.Silent {
 		return
 	}
 	for t.acked > 0 && t.now-t.jobs[0].ackedAt >= tick.WindowMillis {
 		t.confirmFirst(confirm)
 	}
+}
+
+func (t *Tracker) checkSilence(tick Tick) (unreachable bool) {
+	if !tick.Silent {
+		t.heardAt = max(t.heardAt, t.now-AnswerMillis)
+	}
+	if t.now-t.heardAt < SilenceMillis {
+		return false
+	}
+	return t.abandon()
 }
 
 func (t *Tracker) checkProgress(tick Tick) (unreachable bool) {

@@ -39,18 +39,19 @@ func (m *model) tick(tick Tick) []uint64 {
 	}
 	closed := m.millisSinceClose >= CloseMillis && !tick.AwaitsStore
 	for _, j := range m.jobs {
+		lagMayConcernIt := tick.ProxyLags && j.ackedTicks*tickMillis < proxyReportMillis
 		j.ackedTicks++
-		if j.End > tick.Acked || tick.ProxyLags || tick.ProxyAway {
+		if j.End > tick.Acked || lagMayConcernIt {
 			j.ackedTicks = 0
 		}
 	}
 	ids := m.confirm(func(j *modelJob) bool {
-		byWindow := !m.closing && !tick.AwaitsStore && (j.ackedTicks-1)*tickMillis >= tick.WindowMillis
-		byClose := closed && j.precedesTheEnd && !j.ReturnsOnClose
-		byPop := j.claimed && j.End <= tick.Written && !tick.ProxyAway
+		byWindow := !m.closing && !tick.AwaitsStore && !tick.Silent && (j.ackedTicks-1)*tickMillis >= tick.WindowMillis
+		byClose := closed && !tick.ProxyLags && j.precedesTheEnd && !j.ReturnsOnClose
+		byPop := j.claimed && j.End <= tick.Written
 		return byPop || j.ackedTicks > 0 && !tick.Reset && (byWindow || byClose)
 	})
-	if closed || tick.Reset || tick.ProxyAway {
+	if closed || tick.Reset {
 		m.jobs = nil
 	}
 	return ids
@@ -62,8 +63,8 @@ func TestTrackerAgreesWithModel(t *testing.T) {
 		var tracker Tracker
 		var m model
 		var appended, started, written, acked int64
-		window := rng.Int64N(20) * tickMillis
-		for id, away := uint64(1), false; id < 100 && !away; id++ {
+		window := rng.Int64N(40) * tickMillis
+		for id := uint64(1); id < 100; id++ {
 			started += rng.Int64N(appended - started + 1)
 			written += rng.Int64N(started - written + 1)
 			acked += rng.Int64N(written - acked + 1)
@@ -95,13 +96,12 @@ func TestTrackerAgreesWithModel(t *testing.T) {
 				}
 				m.closing = true
 			default:
-				away = rng.IntN(100) == 0
 				tick := Tick{
 					ElapsedMillis: tickMillis, WindowMillis: window, Written: written, Acked: acked,
-					ProxyAway: away, ProxyLags: rng.IntN(20) == 0, Reset: rng.IntN(50) == 0,
+					Silent: rng.IntN(4) == 0, ProxyLags: rng.IntN(20) == 0, Reset: rng.IntN(50) == 0,
 					AwaitsStore: rng.IntN(10) == 0,
 				}
-				require.Equal(t, tracker.OnTick(tick, confirm), away && len(m.jobs) > 0)
+				require.Equal(t, tracker.OnTick(tick, confirm), false)
 				want = m.tick(tick)
 			}
 			if !slices.Equal(got, want) || tracker.Len() != len(m.jobs) {
@@ -117,11 +117,12 @@ func TestOnlyAStalledClientIsUnreachable(t *testing.T) {
 		tick   func(n int64) Tick
 		stalls bool
 	}{
-		"silent":                {func(int64) Tick { return Tick{} }, true},
-		"silent behind a proxy": {func(int64) Tick { return Tick{Acked: end, ProxyLags: true} }, true},
-		"slow":                  {func(n int64) Tick { return Tick{Acked: n / 50} }, false},
-		"slow behind a proxy":   {func(n int64) Tick { return Tick{Acked: end, ProxyLags: true, ProxyAcked: n / 50} }, false},
-		"in a long window":      {func(int64) Tick { return Tick{Acked: end, WindowMillis: 3_600_000} }, false},
+		"not reading":                            {func(int64) Tick { return Tick{} }, true},
+		"not reading behind a proxy":             {func(int64) Tick { return Tick{Acked: end, ProxyLags: true} }, true},
+		"slow":                                   {func(n int64) Tick { return Tick{Acked: n / 50} }, false},
+		"slow behind a proxy":                    {func(n int64) Tick { return Tick{Acked: end, ProxyLags: true, ProxyAcked: n / 50} }, false},
+		"slow with a later reply behind a proxy": {func(n int64) Tick { return Tick{Acked: end, WindowMillis: 3_600_000, ProxyLags: n > 30} }, false},
+		"in a long window":                       {func(int64) Tick { return Tick{Acked: end, WindowMillis: 3_600_000} }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var tracker Tracker
@@ -134,4 +135,57 @@ func TestOnlyAStalledClientIsUnreachable(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Times count from the job's reply. The client's kernel has acknowledged it, unless the outage begins at 0 or before.
+func TestSilence(t *testing.T) {
+	const never = 60_000
+	for name, c := range map[string]struct {
+		window, lastAnswer, nextAnswer int64
+		confirmedAt, unreachableAt     int64
+	}{
+		"dead long before the reply":       {10_000, -never, never, 0, 7000},
+		"dead after the reply":             {10_000, 100, never, 0, 7000},
+		"dead late in the window":          {10_000, 8000, never, 0, 14_900},
+		"dead after the window":            {10_000, 10_000, never, 10_100, 0},
+		"dead in a short window":           {2000, 100, never, 0, 7000},
+		"dead in a long window":            {3_600_000, 30_000, never, 0, 36_900},
+		"back at the fifth retransmission": {10_000, -never, 6600, 16_600, 0},
+		"back within the window":           {10_000, 1000, 6000, 10_100, 0},
+		"back after a short window":        {2000, 100, 5000, 5000, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var tracker Tracker
+			tracker.OnTick(Tick{ElapsedMillis: never, Silent: true}, nil) // silence without a job does not count
+			tracker.Add(Job{ID: 1, End: 1})
+			var confirmedAt, unreachableAt int64
+			for now := int64(tickMillis); now < never && tracker.Len() > 0; now += tickMillis {
+				tick := Tick{ElapsedMillis: tickMillis, WindowMillis: c.window, Silent: now >= c.lastAnswer+AnswerMillis && now < c.nextAnswer}
+				if c.lastAnswer > 0 || now >= c.nextAnswer {
+					tick.Acked = 1
+				}
+				if tracker.OnTick(tick, func(uint64) { confirmedAt = now }) {
+					unreachableAt = now
+				}
+			}
+			require.Equal(t, confirmedAt, c.confirmedAt)
+			require.Equal(t, unreachableAt, c.unreachableAt)
+		})
+	}
+}
+
+func TestOnlyAJobThatStaysNeedsProbes(t *testing.T) {
+	var tracker Tracker
+	tick, ignore := Tick{ElapsedMillis: tickMillis, WindowMillis: 10_000}, func(uint64) {}
+	for end := range int64(10) {
+		tracker.OnPop(end, ignore)
+		tracker.Add(Job{End: end})
+		tracker.OnTick(tick, ignore)
+		require.Equal(t, tracker.NeedsProbes(), false)
+	}
+	tracker.OnTick(tick, ignore)
+	tracker.OnTick(tick, ignore)
+	require.Equal(t, tracker.NeedsProbes(), true)
+	tracker.OnPop(10, ignore)
+	require.Equal(t, tracker.NeedsProbes(), false)
 }

@@ -198,6 +198,8 @@ type Router struct {
 	Reachable int64
 	// LaggingClients has, by address, the bytes acknowledged by each proxied client whose acknowledgements lag.
 	LaggingClients map[string]int64
+	// SilentClients has the sorted addresses of the proxied clients that do not answer its probes.
+	SilentClients []string
 }
 
 // Suspicion is the reason why a connection is reported as suspicious.

@@ -10,12 +10,13 @@ import (
 type EventKind uint8
 
 const (
-	EventOpened   EventKind = iota // a client was admitted
-	EventClosed                    // a client is gone; Reason is set if the server closed it
-	EventRejected                  // a connection was over the limit, or could not be accepted
-	EventSuspect                   // a client behaves like an attacker
-	EventFlush                     // User has sent Command, which is FLUSHDB or FLUSHALL
-	EventNoDump                    // a client has sent BGSAVE or SAVE, and Config.Save is nil
+	EventOpened      EventKind = iota // a client was admitted
+	EventClosed                       // a client is gone; Reason is set if the server closed it
+	EventRejected                     // a connection was over the limit, or could not be accepted
+	EventSuspect                      // a client behaves like an attacker
+	EventFlush                        // User has sent Command, which is FLUSHDB or FLUSHALL
+	EventNoDump                       // a client has sent BGSAVE or SAVE, and Config.Save is nil
+	EventPeersHidden                  // redelivery is on, and the kernel does not tell whether clients answer; sent once
 )
 
 // Event describes a change or incident on a client connection, for logs and metrics.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
@@ -12,8 +13,10 @@ import (
 // delivery are confirmed. Otherwise each upgrade would repeat one job for each worker.
 
 const (
-	// ReceiptTimeout limits that wait. It covers the default window.
-	ReceiptTimeout = 3 * time.Second
+	// stopWindow replaces the window during that wait, since Docker kills a container after ten seconds.
+	stopWindow = config.MinRedeliverWindow
+	// ReceiptTimeout limits the wait.
+	ReceiptTimeout = stopWindow + time.Second
 	receiptPoll    = 20 * time.Millisecond
 )
 
@@ -54,12 +57,27 @@ func (s *Server) AwaitProxyReceipts(follower int) (finish func()) {
 
 // holdPopsIfStopping applies a stop in progress to a connection that Server.connections has just begun to list.
 func (c *Conn) holdPopsIfStopping() {
-	w, n := &c.server.receipts, c.proxy()
-	if w.stopping.Load() || n != noProxy && w.stoppingProxies[n].Load() > 0 {
+	if c.isStopPlanned() {
 		c.mu.Lock()
 		c.mu.session.HoldPops()
 		c.mu.Unlock()
 	}
+}
+
+// isStopPlanned reports whether this router, or the client's follower, is about to stop.
+func (c *Conn) isStopPlanned() bool {
+	w, n := &c.server.receipts, c.proxy()
+	return w.stopping.Load() || n != noProxy && w.stoppingProxies[n].Load() > 0
+}
+
+// chooseWindowMillis returns the window of the connection's jobs. The default is long only so that a load balancer can
+// detect a dead client. A longer one says that workers can stall, so a stop rather repeats their jobs than shortens it.
+func (c *Conn) chooseWindowMillis() int64 {
+	window := c.server.Settings().RedeliverMillis
+	if window <= config.DefaultRedeliverWindow.Milliseconds() && c.isStopPlanned() {
+		return stopWindow.Milliseconds()
+	}
+	return window
 }
 
 func (s *Server) awaitReceipts(clients func() []*Conn, abort <-chan struct{}) {

@@ -8,7 +8,10 @@ import (
 	"net"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/distributedstorage/ds/internal/sys/certs"
 	"github.com/distributedstorage/ds/internal/test/require"
@@ -98,4 +101,52 @@ func TestPopConfirmsNoJobWhoseWriteIsBlocked(t *testing.T) {
 	e.release()
 	worker.want(length, job, "$-1")
 	require.Equal(t, countConfirmedAfterReset(s, e, worker), 0)
+}
+
+func TestHiddenPeersAreReportedOnceWithRedelivery(t *testing.T) {
+	require.Equal(t, netpoll.CanInspectPeers(), true)
+	for atStart, patterns := range [][]string{nil, {"q"}} {
+		var reports atomic.Int64
+		s, _ := startPort(t, func(c *Config) {
+			c.Settings.Redeliver, c.canInspectPeers = patterns, func() bool { return false }
+			c.Observe = func(e Event) {
+				if e.Kind == EventPeersHidden {
+					reports.Add(1)
+				}
+			}
+		})
+		require.Equal(t, reports.Load(), int64(atStart))
+		for range 2 {
+			dial(t, s).expect("CONFIG SET redeliver r", "+OK")
+			require.Equal(t, reports.Load(), 1)
+		}
+	}
+}
+
+// With a probe each second, the kernel would end an idle connection after a short outage.
+func TestOnlyAClientWithAJobIsProbed(t *testing.T) {
+	s, e := startPort(t, withJobQueue)
+	conn, accepted := require.TCPPair(t)
+	socket, err := accepted.(*net.TCPConn).SyscallConn()
+	require.NoError(t, err)
+	var fd int
+	require.NoError(t, socket.Control(func(own uintptr) { fd, err = unix.Dup(int(own)) }))
+	require.NoError(t, err)
+	defer unix.Close(fd)
+	awaitInterval := func(seconds int) {
+		require.Eventually(t, fmt.Sprint("the probes' interval is ", seconds), func() bool {
+			got, _ := unix.GetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_KEEPINTVL)
+			return got == seconds
+		})
+	}
+	s.serveConn(accepted)
+	worker := newTestClient(t, conn)
+	worker.expect("LPUSH q j", ":1")
+	flushAll(map[Replies]bool{popJob(e, worker): true})
+	worker.want("$1", "j")
+	awaitInterval(1)
+	worker.send("RPOP q\r\n")
+	<-e.arrived
+	e.release()
+	awaitInterval(15)
 }

@@ -43,3 +43,18 @@ func TestSettingAlias(t *testing.T) {
 		}
 	}
 }
+
+// Release 0.5.0 has stored each change of the window as one from its own default.
+func TestChangedWindowSurvivesTheNewDefault(t *testing.T) {
+	for _, c := range []struct {
+		atStart, want int64
+		stored        string
+	}{{10_000, 60_000, "60000"}, {10_000, 10_000, "2000"}, {5000, 5000, "60000"}} {
+		s := newAccessServer(t, func(cfg *Config) {
+			cfg.Settings.RedeliverMillis, cfg.Changed = c.atStart, []Change{{"redeliver-window", "2000", c.stored}}
+		})
+		if got := s.Settings().RedeliverMillis; got != c.want {
+			t.Errorf("%+v: the window is %d", c, got)
+		}
+	}
+}

@@ -10,17 +10,28 @@ import (
 // maxPatternBytes limits a list of key patterns, against which each pop is matched.
 const maxPatternBytes = 16 << 10
 
+const (
+	// DefaultRedeliverWindow outlasts the 7 s in which the load balancer of the manual detects a dead client.
+	DefaultRedeliverWindow = 10 * time.Second
+	// MinRedeliverWindow is also the default of release 0.5.0.
+	MinRedeliverWindow = 2 * time.Second
+)
+
 // redeliveryRows returns the settings of job queues. At their defaults they are not compared, since releases
-// up to 0.4.0 lack them.
+// up to 0.4.0 lack them, and 0.5.0 has another default window.
 func (r *Router) redeliveryRows() []Setting {
 	queues, onClose := keyPatterns(&r.Redeliver), keyPatterns(&r.RedeliverOnClose)
 	onClose.bare = "true"
+	compareWindow := func() string {
+		applies := len(r.Redeliver) > 0 && r.RedeliverMillis != DefaultRedeliverWindow.Milliseconds()
+		return pick(applies, formatMillis(r.RedeliverMillis), "")
+	}
 	return []Setting{
 		{flag: "redeliver", Config: "redeliver", value: queues, placeholder: "PATTERN,...", agree: true, compared: queues.format,
 			help: "Keys that are job queues, such as queue:*. A popped job returns to its queue if the router or the connection fails before the client has received it."},
-		{flag: "redeliver-window", Config: "redeliver-window", value: millis(&r.RedeliverMillis, 2*time.Second, 24*time.Hour), initial: "2s",
-			agree: true, compared: func() string { return pick(len(r.Redeliver) > 0, formatMillis(r.RedeliverMillis), "") },
-			help: "Time after which a job counts as received if its connection is still open, {range}. CONFIG has it in milliseconds."},
+		{flag: "redeliver-window", Config: "redeliver-window", value: millis(&r.RedeliverMillis, MinRedeliverWindow, 24*time.Hour),
+			initial: DefaultRedeliverWindow.String(), formerDefault: "2000", agree: true, compared: compareWindow,
+			help: "Time after which a job counts as received if its client still answers, {range}. CONFIG has it in milliseconds."},
 		{flag: "redeliver-on-close", Config: "redeliver-on-close", value: onClose, placeholder: "PATTERN,...", agree: true, compared: onClose.format,
 			help: "Those job queues whose jobs also return if the client closes its connection within that time; true = all. Use it for Celery and RQ, but not for Sidekiq."},
 	}

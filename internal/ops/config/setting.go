@@ -19,6 +19,8 @@ type Setting struct {
 	// initial is the default, as a flag takes it. If it is empty, the field keeps its value, which for the
 	// core is that of step.DefaultConfig.
 	initial string
+	// formerDefault is the default of an earlier release, as CONFIG shows it: see HasReplacedDefault.
+	formerDefault string
 
 	flag, flagAlias string // each is also an environment variable: see envName
 	placeholder     string // shown by --help in place of a default
@@ -40,6 +42,12 @@ type Setting struct {
 	// Apply, if set, passes the value on to the ACL users, at the start and after CONFIG SET. Any other
 	// setting takes effect when the code that uses it next reads its field.
 	Apply func(*acl.Users)
+}
+
+// HasReplacedDefault reports whether the setting has its default, and an earlier release had the given one. The
+// difference is then no decision of the operator.
+func (s *Setting) HasReplacedDefault(former string) bool {
+	return s.formerDefault != "" && former == s.formerDefault && s.value.format() == s.initial
 }
 
 // defaultText returns the default that --help shows. Call it before the field is assigned.

@@ -9,7 +9,8 @@ import (
 // listRouters returns the leader's view of the group's members.
 func (r *Router) listRouters() (list []resp.Router) {
 	for n, p := range r.member.View().Progress {
-		one := resp.Router{State: "follows", Lag: max(0, p.Lag), Syncs: -1, LaggingClients: r.recentStateOrZero(n).LaggingClients}
+		one, reported := resp.Router{State: "follows", Lag: max(0, p.Lag), Syncs: -1}, r.recentStateOrZero(n)
+		one.LaggingClients, one.SilentClients = reported.LaggingClients, reported.SilentClients
 		switch {
 		case n == r.cfg.Number:
 			one.State = "leads"

@@ -4,26 +4,30 @@ import (
 	"context"
 	"io"
 	"net"
+	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/frontend/receipt"
 	"github.com/distributedstorage/ds/internal/frontend/respserver"
+	"github.com/distributedstorage/ds/internal/router"
 	"github.com/distributedstorage/ds/internal/router/raftcore"
 	"github.com/distributedstorage/ds/internal/router/raftnode"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
 // The leader judges the receipt of jobs by what TCP tells it: see package receipt. For a proxied client, its TCP
-// peer is the follower. So the follower passes on a client's reset, reports the clients whose acknowledgements
-// lag, and announces its own stop.
+// peer is the follower. So the follower passes on a client's reset, probes the clients that have jobs, reports
+// those that are silent or whose acknowledgements lag, and announces its own stop.
 
 const (
 	// stopNoticeTimeout bounds each step of the exchange on the port raftnode.Stopping.
 	stopNoticeTimeout = respserver.ReceiptTimeout + time.Second
 	// resetPoll is well below receipt.CloseMillis.
 	resetPoll = 20 * time.Millisecond
-	// maxLaggingClients bounds the size of a raftnode.State.
+	// These limits for each follower keep a raftnode.State below 1 MiB, also with addresses of IPv6.
 	maxLaggingClients = 10_000
+	maxProbedClients  = 5_000
 )
 
 // awaitReceipts has the leader prepare this router's clients for its stop. Call finish once no more clients are
@@ -91,7 +95,17 @@ func awaitReset(conn net.Conn, done <-chan struct{}) {
 type clientOutput struct {
 	conn           net.Conn
 	written        atomic.Int64
-	checked, acked int64 // bytes written and acknowledged at the last call of checkLag
+	checked, acked int64  // bytes written and acknowledged at the last call of checkLag
+	probed         bool   // see checkSilence
+	addr           string // see address
+}
+
+// address returns the client's address. It is formatted only once, since all clients are inspected five times a second.
+func (o *clientOutput) address() string {
+	if o.addr == "" {
+		o.addr = o.conn.RemoteAddr().String()
+	}
+	return o.addr
 }
 
 func (o *clientOutput) Write(b []byte) (int, error) {
@@ -110,34 +124,84 @@ func (o *clientOutput) checkLag() bool {
 	return o.acked < due
 }
 
-// watchClientLag maintains raftnode.State.LaggingClients until the router stops.
-func (r *Router) watchClientLag() {
+// checkSilence starts or ends the probing of the client, and reports whether a probed client does not answer.
+func (o *clientOutput) checkSilence(probed bool) bool {
+	if probed != o.probed {
+		o.probed = probed
+		netpoll.ProbePeer(o.conn, probed)
+	}
+	return probed && netpoll.InspectPeer(o.conn).Silence.Milliseconds() >= receipt.AnswerMillis
+}
+
+// clientReport is what a follower tells the leader about its clients: see resp.Router.
+type clientReport struct {
+	lagging map[string]int64
+	silent  []string
+}
+
+// watchClients maintains the clientReport until the router stops.
+func (r *Router) watchClients() {
 	for tick := time.Tick(raftcore.StatusTicks * raftcore.TickMillis * time.Millisecond); ; {
 		select {
 		case <-tick:
-			r.laggingClients.Store(new(r.findLaggingClients()))
+			r.clientReport.Store(new(r.inspectClients()))
 		case <-r.stop:
 			return
 		}
 	}
 }
 
-func (r *Router) findLaggingClients() map[string]int64 {
-	if _, leader, _ := r.watchLeader(); leader < 0 || !r.recentStateOrZero(leader).Redelivers {
-		return nil
+// inspectClients also probes exactly those clients that the leader names.
+func (r *Router) inspectClients() clientReport {
+	var leaderState raftnode.State
+	if _, leader, _ := r.watchLeader(); leader >= 0 {
+		leaderState = r.recentStateOrZero(leader)
 	}
-	var outputs []*clientOutput
+	if leaderState.Redelivers {
+		r.warnIfPeersAreHidden()
+	}
+	report, toProbe := clientReport{lagging: map[string]int64{}}, leaderState.ProbedClients[r.cfg.Number]
+	for _, o := range r.listOutputs() {
+		if !leaderState.Redelivers && !o.probed {
+			continue
+		}
+		addr := o.address()
+		lags := o.checkLag()
+		if lags && len(report.lagging) < maxLaggingClients {
+			report.lagging[addr] = o.acked
+		}
+		_, probed := slices.BinarySearch(toProbe, addr)
+		isSilent := o.checkSilence(probed)
+		if isSilent {
+			report.silent = append(report.silent, addr)
+		}
+	}
+	slices.Sort(report.silent)
+	return report
+}
+
+func (r *Router) listOutputs() (outputs []*clientOutput) {
 	r.mu.Lock()
+	defer r.mu.Unlock()
 	for _, p := range r.mu.proxied {
 		outputs = append(outputs, p.output)
 	}
-	r.mu.Unlock()
-	lagging := map[string]int64{}
-	for _, o := range outputs {
-		lags := o.checkLag()
-		if lags && len(lagging) < maxLaggingClients {
-			lagging[o.conn.RemoteAddr().String()] = o.acked
-		}
+	return outputs
+}
+
+// limitProbedClients returns the value of raftnode.State.ProbedClients.
+func limitProbedClients(clients [raftcore.Members][]string) [raftcore.Members][]string {
+	for n, addresses := range clients {
+		slices.Sort(addresses)
+		clients[n] = addresses[:min(len(addresses), maxProbedClients)]
 	}
-	return lagging
+	return clients
+}
+
+func (r *Router) warnIfPeersAreHidden() {
+	r.warnOnce.Do(func() {
+		if !netpoll.CanInspectPeers() {
+			r.log.Warn(router.PeersHiddenWarning)
+		}
+	})
 }

@@ -13,10 +13,13 @@ import (
 	"testing"
 
 	"github.com/redis/go-redis/v9"
+	"golang.org/x/sys/unix"
 
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/sys/certs"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
+	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
 // endlessWindow keeps time from confirming a job. It is in milliseconds.
@@ -243,11 +246,7 @@ func TestPlannedStopAwaitsReceipts(t *testing.T) {
 			stopped := make(chan struct{})
 			go func() {
 				defer close(stopped)
-				if r := s.routers[n]; stop == "handover" {
-					r.currentLeadership().drainAndTransfer(follower)
-				} else {
-					r.TurnOff()
-				}
+				s.stopAsPlanned(stop, n, follower)
 			}()
 			s.popUntilHeld(db, idle)
 			_, _, reply := s.command(n, "SET recorded j")
@@ -260,6 +259,61 @@ func TestPlannedStopAwaitsReceipts(t *testing.T) {
 			db = s.client(s.leader())
 			s.awaitInfo(db, "jobs_in_delivery:0")
 			require.Equal(t, db.LLen(t.Context(), "close:a").Val(), 0)
+		})
+	}
+}
+
+func (s *store) stopAsPlanned(stop string, n, successor int) {
+	if r := s.routers[n]; stop == "handover" {
+		r.currentLeadership().drainAndTransfer(successor)
+	} else {
+		r.TurnOff()
+	}
+}
+
+// dropAllPackets makes a connection behave as if its host had lost the network.
+func dropAllPackets(t *testing.T, conn *net.TCPConn) {
+	raw, err := conn.SyscallConn()
+	require.NoError(t, err)
+	require.NoError(t, raw.Control(func(fd uintptr) {
+		err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER,
+			&unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}})
+	}))
+	require.NoError(t, err)
+}
+
+// A stop confirms the job of a worker that answers, unless the operator has asked for more time than the default.
+func TestPlannedStopShortensTheWindow(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		stop            string
+		window, repeats int64
+	}{{"leader", 10_000, 0}, {"follower", 10_000, 0}, {"handover", 10_000, 0}, {"leader", endlessWindow, 1}} {
+		t.Run(fmt.Sprint(c.stop, "-", c.window), func(t *testing.T) {
+			t.Parallel()
+			s, db, n, follower := startWithJobQueues(t)
+			if c.stop == "follower" {
+				n = follower
+			}
+			defer s.takeJob(db, n, "close:running").Close()
+			vanished := s.takeJob(db, n, "q:vanished")
+			s.exchange(vanished, "PING", "+PONG\r\n") // it carries TCP's acknowledgement
+			dropAllPackets(t, vanished)
+			require.Eventually(t, "both jobs are older than the shortest window", func() bool {
+				return netpoll.InspectPeer(vanished).Silence > config.MinRedeliverWindow
+			})
+			require.Eventually(t, "the leader knows of the silence", func() bool {
+				reported := s.routers[s.leader()].listRouters()[n].SilentClients
+				return c.stop != "follower" || len(reported) > 0 || db.Exists(t.Context(), "q:vanished").Val() == 1
+			})
+			require.NoError(t, db.ConfigSet(t.Context(), "redeliver-window", fmt.Sprint(c.window)).Err())
+			s.stopAsPlanned(c.stop, n, follower)
+			s.awaitWrite(s.leader())
+			db = s.client(s.leader())
+			s.awaitInfo(db, "jobs_in_delivery:0")
+			// EXISTS, because the next leader repeats a return that the stop has interrupted.
+			require.Equal(t, db.Exists(t.Context(), "q:vanished").Val(), 1)
+			require.Equal(t, db.Exists(t.Context(), "close:running").Val(), c.repeats)
 		})
 	}
 }

@@ -46,8 +46,9 @@ type Router struct {
 	supporting   [kv.NewestLevel + 1]atomic.Uint32 // by format level: bitmap of the routers whose last report has it
 	otherRelease atomic.Uint32                     // bitmap of the routers whose last report was not of this release
 
-	clusterCheck   atomic.Pointer[raftnode.ClusterCheck] // never nil
-	laggingClients atomic.Pointer[map[string]int64]      // never nil
+	clusterCheck atomic.Pointer[raftnode.ClusterCheck] // never nil
+	clientReport atomic.Pointer[clientReport]          // never nil
+	warnOnce     sync.Once                             // see warnIfPeersAreHidden
 
 	journal    *journal.Journal
 	member     *raftnode.Member
@@ -90,7 +91,7 @@ func New(cfg Config) *Router {
 		closing: make(chan struct{}), stop: make(chan struct{}), failed: make(chan struct{}),
 	}
 	r.clusterCheck.Store(new(raftnode.ClusterCheck))
-	r.laggingClients.Store(new(map[string]int64))
+	r.clientReport.Store(new(clientReport))
 	r.metrics = newMetrics(r)
 	r.mu.leader, r.mu.changed = -1, make(chan struct{})
 	r.mu.proxied = map[net.Conn]proxied{}
@@ -129,7 +130,7 @@ func (r *Router) Start(context.Context) error {
 	r.member.Run()
 	r.serveSentinel()
 	r.tasks.Go(r.runPorts)
-	r.tasks.Go(r.watchClientLag)
+	r.tasks.Go(r.watchClients)
 	r.tasks.Go(func() { r.watchSettings(sharedSecret) })
 	r.tasks.Go(func() { r.acceptLoop(&r.serverPort, r.admitServer) })
 	r.tasks.Go(func() { r.certs.Watch(r.stop) })

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command/acl"
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/ops/health"
 	"github.com/distributedstorage/ds/internal/router"
 	"github.com/distributedstorage/ds/internal/router/raftcore"
@@ -132,6 +133,21 @@ func reportedValue(s *raftnode.State, name string) string {
 		return "off"
 	case value == "" && (name == "redeliver" || name == "redeliver-on-close"):
 		return "none"
+	case name == "redeliver-window":
+		return reportedWindow(s)
 	}
 	return value
+}
+
+// reportedWindow is reportedValue for --redeliver-window. Release 0.5.0 reports its shorter default, which is no
+// difference during a rolling upgrade. Later releases omit theirs for the same reason.
+func reportedWindow(s *raftnode.State) string {
+	switch value := s.Settings["redeliver-window"]; {
+	case strings.TrimSuffix(s.Release, "-dev") == "0.5.0" && value == config.MinRedeliverWindow.String():
+		return ""
+	case value == "" && s.Settings["redeliver"] != "":
+		return config.DefaultRedeliverWindow.String()
+	default:
+		return value
+	}
 }

@@ -35,6 +35,12 @@ func TestCompareSettings(t *testing.T) {
 	password := func(p string) *raftnode.State { return stateOf(config.Router{Password: p}, "secret") }
 	operations := func(n int64) *raftnode.State { return stateOf(config.Router{Script: script.Limits{Steps: n}}, "") }
 	jobs := func(queues ...string) *raftnode.State { return stateOf(config.Router{Redeliver: queues}, "") }
+	window := func(millis int64) *raftnode.State {
+		return stateOf(config.Router{Redeliver: []string{"q"}, RedeliverMillis: millis}, "")
+	}
+	release050 := func(window string) *raftnode.State {
+		return &raftnode.State{Open: true, Release: "0.5.0-dev", Settings: map[string]string{"redeliver": "q", "redeliver-window": window}}
+	}
 	release030 := func(operations string) *raftnode.State {
 		return &raftnode.State{Open: true, Settings: map[string]string{"script-bytes": "33554432", "script-operations": operations}}
 	}
@@ -52,6 +58,9 @@ func TestCompareSettings(t *testing.T) {
 		{[...]*raftnode.State{password("a"), stateOf(config.Router{UsersFile: t.TempDir()}, ""), nil}, "router 1 has an unreadable file"},
 		{[...]*raftnode.State{jobs("q*"), jobs("q*"), nil}, ""},
 		{[...]*raftnode.State{jobs("q*"), jobs(), release030("500000")}, "router 0 has q*, router 1 has none, router 2 has none"},
+		{[...]*raftnode.State{window(10_000), release050("2s"), nil}, ""},
+		{[...]*raftnode.State{window(10_000), release050("5s"), nil}, "router 0 has 10s, router 1 has 5s"},
+		{[...]*raftnode.State{window(10_000), window(2000), nil}, "router 0 has 10s, router 1 has 2s"},
 		{[...]*raftnode.State{operations(0), release030("500000"), nil}, ""},
 		{[...]*raftnode.State{operations(2000), release030("2000"), nil}, ""},
 		{[...]*raftnode.State{operations(0), release030("2000"), nil}, "router 0 has off, router 1 has 2000"},

@@ -69,10 +69,11 @@ func (r *Router) State() raftnode.State {
 	if r.Serves() {
 		core := r.currentLeadership().core
 		s.Trouble, s.AsksPassword = errorText(core.Ready()), core.RequiresPassword()
-		s.Redelivers = core.Redelivers()
+		s.Redelivers, s.ProbedClients = core.Redelivers(), limitProbedClients(core.ProbedClients())
 	} else {
 		s.Seeking = r.serverPort.seekingServers(time.Now())
-		s.LaggingClients = *r.laggingClients.Load()
+		clients := r.clientReport.Load()
+		s.LaggingClients, s.SilentClients = clients.lagging, clients.silent
 	}
 	s.Wall = r.journal.Expiry.Now() // last, since the calls above may wait
 	return s

@@ -84,6 +84,10 @@ type State struct {
 	Redelivers     bool             `json:",omitempty"` // it leads, and has job queues
 	LaggingClients map[string]int64 `json:",omitempty"` // see resp.Router
 
+	// Releases up to 0.5.0 send neither of these two.
+	ProbedClients [raftcore.Members][]string `json:",omitzero"`  // it leads, and each follower must probe these sorted addresses
+	SilentClients []string                   `json:",omitempty"` // see resp.Router
+
 	// Level is the highest format level that it supports. The receiver takes it from the session's offer.
 	Level kv.FormatLevel `json:"-"`
 

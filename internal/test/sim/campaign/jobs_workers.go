@@ -104,7 +104,10 @@ func (p *jobPhase) tickWorkers() {
 		if !w.isServed() {
 			continue
 		}
-		tick := receipt.Tick{ElapsedMillis: elapsed, WindowMillis: elapsed, Acked: w.read, ProxyAway: p.rng.IntN(20) == 0}
+		tick := receipt.Tick{ElapsedMillis: elapsed, WindowMillis: elapsed, Acked: w.read}
+		if p.rng.IntN(20) == 0 {
+			tick.ElapsedMillis, tick.Silent = receipt.SilenceMillis, true
+		}
 		unreachable := w.tracker.OnTick(tick, p.confirmFor(w))
 		if unreachable {
 			p.closeWorker(i)

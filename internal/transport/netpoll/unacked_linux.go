@@ -15,15 +15,6 @@ func (s *Socket) UnsentBytes() int { return s.queuedBytes(unix.SIOCOUTQNSD) }
 // UnreadBytes returns how many received bytes wait in the kernel.
 func (s *Socket) UnreadBytes() int { return s.queuedBytes(unix.SIOCINQ) }
 
-// WasReset reports whether the peer has reset the connection.
-func (s *Socket) WasReset() bool {
-	if !s.ref() {
-		return false
-	}
-	defer s.unref()
-	return wasReset(s.fd)
-}
-
 func (s *Socket) queuedBytes(request uint) int {
 	if !s.ref() {
 		return 0

@@ -8,8 +8,5 @@ func (s *Socket) UnackedBytes() int { return InspectPeer(s.Conn).UnackedBytes }
 // UnsentBytes returns the part of UnackedBytes that the kernel has not sent yet: see InspectPeer.
 func (s *Socket) UnsentBytes() int { return InspectPeer(s.Conn).UnsentBytes }
 
-// WasReset reports whether the peer has reset the connection: see InspectPeer.
-func (s *Socket) WasReset() bool { return InspectPeer(s.Conn).Reset }
-
 // UnreadBytes returns 0: the value is unavailable on this platform.
 func (s *Socket) UnreadBytes() int { return 0 }

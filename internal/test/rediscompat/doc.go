@@ -17,6 +17,9 @@
 // "go test -run Redelivery" kills the leader while Sidekiq, Celery and RQ pop jobs, with --redeliver. No job
 // may be lost. The comment of TestRedelivery has the long form, with more layouts and faults.
 //
+// "go test -run CutNetwork" cuts workers off: direct ones, those of a follower, and those behind HAProxy. Their jobs must
+// return. DS_CUTS=10 adds ten cuts of the network of Sidekiq, Celery and RQ. Both need root.
+//
 // "go test -v -run ClusterCost -cost" measures the leader's CPU time per command with and without
 // --cluster, which may add at most 20 %.
 //

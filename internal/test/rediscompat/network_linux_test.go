@@ -24,9 +24,12 @@ type host int
 // network is three hosts for the store and one for its clients, which has the bridge between them. It is not
 // connected to the machine's own network, and disappears with the test's process.
 type network struct {
-	clients host
-	hosts   [3]host
+	clients   host
+	hosts     [3]host
+	hostsFile string
 }
+
+const clientsAddress = "10.0.0.1"
 
 func hostAddress(n int) string { return fmt.Sprint("10.0.0.", 10+n) }
 
@@ -40,22 +43,28 @@ func newNetwork(t *testing.T) *network {
 		t.Skipf("skipped: the test needs root, to create namespaces: %s", out)
 	}
 	names, file := "127.0.0.1 localhost\n", filepath.Join(t.TempDir(), "hosts")
-	w := new(network)
+	w := &network{hostsFile: file}
 	for n := range w.hosts {
 		names += fmt.Sprintf("%s router-%d\n", hostAddress(n), n)
 	}
 	require.NoError(t, os.WriteFile(file, []byte(names), 0o644))
 	w.clients = newHost(t, file)
-	w.clients.ip(t, "link add hub type bridge", "address add 10.0.0.1/24 dev hub", "link set hub up")
+	w.clients.ip(t, "link add hub address 02:00:00:00:00:01 type bridge", "address add "+clientsAddress+"/24 dev hub", "link set hub up")
 	for n := range w.hosts {
-		w.hosts[n] = newHost(t, file)
-		w.clients.ip(t, fmt.Sprintf("link add port%d type veth peer name eth0 address %s netns %d", n, hardwareAddress(n), w.hosts[n]),
-			fmt.Sprintf("link set port%d master hub up", n),
-			// Without a permanent entry, a failed ARP lookup would soon tell clients that the host is unreachable.
-			fmt.Sprintf("neighbour replace %s lladdr %s dev hub nud permanent", hostAddress(n), hardwareAddress(n)))
-		w.hosts[n].ip(t, "address add "+hostAddress(n)+"/24 dev eth0", "link set eth0 up")
+		w.hosts[n] = w.addHost(t, n)
 	}
 	return w
+}
+
+// addHost creates host n, and connects it to the bridge.
+func (w *network) addHost(t *testing.T, n int) host {
+	h := newHost(t, w.hostsFile)
+	w.clients.ip(t, fmt.Sprintf("link add port%d type veth peer name eth0 address %s netns %d", n, hardwareAddress(n), h),
+		fmt.Sprintf("link set port%d master hub up", n),
+		// Without a permanent entry, a failed ARP lookup would soon tell clients that the host is unreachable.
+		fmt.Sprintf("neighbour replace %s lladdr %s dev hub nud permanent", hostAddress(n), hardwareAddress(n)))
+	h.ip(t, "address add "+hostAddress(n)+"/24 dev eth0", "link set eth0 up")
+	return h
 }
 
 func hardwareAddress(n int) string { return fmt.Sprint("02:00:00:00:00:1", n) }

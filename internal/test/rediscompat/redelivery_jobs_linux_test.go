@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -50,6 +51,7 @@ type jobLedger struct {
 // jobFleet is a producer for each kind of job, and a supervised worker for each library.
 type jobFleet struct {
 	env           []string
+	hosts         fleetHosts
 	stopProducers func() // waits for the replies to their last jobs
 
 	mu      sync.Mutex
@@ -58,8 +60,11 @@ type jobFleet struct {
 	log     []string               // the last lines of other output
 }
 
-func startFleet(t *testing.T, env ...string) *jobFleet {
-	f := &jobFleet{env: env, ledgers: map[string]*jobLedger{}, workers: map[string]*os.Process{}}
+// fleetHosts says where the programs run. The zero value stands for this machine's own network.
+type fleetHosts struct{ producers, workers host }
+
+func startFleet(t *testing.T, hosts fleetHosts, env ...string) *jobFleet {
+	f := &jobFleet{env: env, hosts: hosts, ledgers: map[string]*jobLedger{}, workers: map[string]*os.Process{}}
 	var producers []func(context.Context)
 	for _, kind := range jobKinds {
 		f.ledgers[kind.name] = &jobLedger{runs: map[int]int{}}
@@ -73,16 +78,20 @@ func startFleet(t *testing.T, env ...string) *jobFleet {
 	return f
 }
 
-func (f *jobFleet) newCommand(t *testing.T, library, role string) *exec.Cmd {
+func (f *jobFleet) newCommand(t *testing.T, on host, library, role string) *exec.Cmd {
 	argv := append(slices.Clone(jobLibraries[library]), role)
+	dir, _ := filepath.Abs("testdata/redelivery")
 	cmd := exec.CommandContext(t.Context(), argv[0], argv[1:]...)
-	cmd.Dir, cmd.Env = "testdata/redelivery", append(os.Environ(), f.env...)
+	if on != 0 {
+		cmd = on.command(t.Context(), dir, argv...)
+	}
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), f.env...)
 	return cmd
 }
 
 // startProducer starts a producer's process, and returns the task that feeds it.
 func (f *jobFleet) startProducer(t *testing.T, kind jobKind) func(context.Context) {
-	in, out := startPiped(t, f.newCommand(t, kind.library, kind.role))
+	in, out := startPiped(t, f.newCommand(t, f.hosts.producers, kind.library, kind.role))
 	replies := bufio.NewScanner(out)
 	return func(ctx context.Context) {
 		sent := 0
@@ -114,7 +123,7 @@ func (f *jobFleet) countWaiting(kind jobKind) int {
 // superviseWorker restarts a library's worker whenever it exits, as RQ's does after most errors.
 func (f *jobFleet) superviseWorker(t *testing.T, library string) {
 	for load.Sleep(t.Context(), 100*time.Millisecond) {
-		cmd := f.newCommand(t, library, "worker")
+		cmd := f.newCommand(t, f.hosts.workers, library, "worker")
 		out, err := cmd.StdoutPipe()
 		if err == nil {
 			cmd.Stderr = cmd.Stdout

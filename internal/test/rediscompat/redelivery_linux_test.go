@@ -27,6 +27,11 @@ var (
 // four threads, scheduler and heartbeat share, and one each for Celery and RQ.
 const poppingConnections = 8
 
+const (
+	recordedJobQueues = "celery*,rq:queue:*" // their workers record a running job themselves
+	jobQueues         = "queue:*,schedule,retry," + recordedJobQueues
+)
+
 // jobFault is an event that must lose no job.
 type jobFault struct {
 	inject  func(r *jobRun, t *testing.T, round int)
@@ -81,9 +86,9 @@ func chooseRedeliveryFlags(layout string, fault jobFault) (flags []string) {
 		flags = append(flags, "--redeliver-window", "20s")
 	}
 	if fault.onClose || layout == "haproxy" {
-		flags = append(flags, "--redeliver-on-close", "celery*,rq:queue:*")
+		flags = append(flags, "--redeliver-on-close", recordedJobQueues)
 	}
-	return append(flags, "--redeliver", "queue:*,schedule,retry,celery*,rq:queue:*")
+	return append(flags, "--redeliver", jobQueues)
 }
 
 // jobRun is a store with its producers and workers.
@@ -95,7 +100,7 @@ type jobRun struct {
 
 func runJobFaults(t *testing.T, layout string, fault jobFault, count int) {
 	r := &jobRun{jobStore: startJobStore(t, layout, chooseRedeliveryFlags(layout, fault)), layout: layout}
-	r.fleet = startFleet(t, r.env, fmt.Sprint("JOB_SECONDS=", jobTime.Seconds()))
+	r.fleet = startFleet(t, fleetHosts{}, r.env, fmt.Sprint("JOB_SECONDS=", jobTime.Seconds()))
 	for round := range count {
 		deadline, limited := t.Deadline()
 		if limited && time.Until(deadline) < time.Minute {
@@ -116,8 +121,6 @@ func runJobFaults(t *testing.T, layout string, fault jobFault, count int) {
 	}
 	for _, kind := range jobKinds {
 		sum := tallies[kind.name]
-		t.Logf("%s: %d done, %d lost, %d repeated, %d in the library's recovery set",
-			kind.name, sum.done, len(sum.missing), sum.repeated, sum.recoverable)
 		// Celery repeats a job by itself if its acknowledgement fails.
 		if sum.repeated > limit && kind.library != "celery" {
 			t.Errorf("%s: more than %d jobs were repeated", kind.name, limit)
@@ -130,7 +133,8 @@ func runJobFaults(t *testing.T, layout string, fault jobFault, count int) {
 	}
 }
 
-// drain waits until the queues are empty, and the last jobs have run. It fails the test if one is lost.
+// drain waits until the queues are empty, and the last jobs have run. It logs the tallies, and fails the test if a job
+// is lost.
 func (r *jobRun) drain(t *testing.T) (tallies map[string]jobTally) {
 	const lastJobsTimeout = 20 * time.Second
 	require.NoError(t, testbed.Until(t.Context(), waitTimeout, "the queues are empty", func(ctx context.Context) (bool, string) {
@@ -149,6 +153,11 @@ func (r *jobRun) drain(t *testing.T) (tallies map[string]jobTally) {
 	})
 	if err != nil {
 		t.Error(err)
+	}
+	for _, kind := range jobKinds {
+		sum := tallies[kind.name]
+		t.Logf("%s: %d done, %d lost, %d repeated, %d in the library's recovery set",
+			kind.name, sum.done, len(sum.missing), sum.repeated, sum.recoverable)
 	}
 	return tallies
 }

@@ -62,7 +62,7 @@ func (s *jobStore) startContainer(t *testing.T, flags []string) {
 	require.NoError(t, os.Symlink(buildBinaries(t).Dsctl, p.Binary))
 	require.NoError(t, p.Start())
 	t.Cleanup(p.Close)
-	s.routers, s.db, s.env = []*testbed.Program{p}, load.Client(at.String(), 0), fmt.Sprint("PORT=", at.Port())
+	s.routers, s.db, s.env = []*testbed.Program{p}, load.Client(at.String(), 0), "ADDRESS="+at.String()
 }
 
 // startGroup starts three routers with Sentinel ports, and their servers. Each router has its own loopback
@@ -71,7 +71,7 @@ func (s *jobStore) startGroup(t *testing.T, flags []string) {
 	s.group = defineStore(t, testbed.Config{Routers: 3, Flags: flags})
 	clientPort, sentinelPort := netip.MustParseAddrPort(s.group.Direct).Port(), testbed.FreePort().Port()
 	clients := fmt.Sprintf("127.0.0.1:%[1]d,127.0.0.2:%[1]d,127.0.0.3:%[1]d", clientPort)
-	s.routers, s.db, s.env = s.group.Routers, load.Client(clients, 0), fmt.Sprint("SENTINEL_PORT=", sentinelPort)
+	s.routers, s.db, s.env = s.group.Routers, load.Client(clients, 0), fmt.Sprintf("SENTINELS=127.0.0.1:%[1]d,127.0.0.2:%[1]d,127.0.0.3:%[1]d", sentinelPort)
 	for n, router := range s.routers {
 		host := fmt.Sprintf("127.0.0.%d:", n+1)
 		router.SetFlag("--clients", fmt.Sprint(host, clientPort))
@@ -96,7 +96,7 @@ func (s *jobStore) startHAProxy(t *testing.T) {
 	proxy := &testbed.Program{Name: "HAProxy", Binary: "/usr/sbin/haproxy", Args: []string{"-db", "-n", "200", "-f", file}}
 	require.NoError(t, proxy.Start())
 	t.Cleanup(proxy.Kill)
-	s.env = fmt.Sprint("PORT=", at.Port())
+	s.env = "ADDRESS=" + at.String()
 }
 
 // awaitWhole waits until all routers serve, and the servers are in sync.

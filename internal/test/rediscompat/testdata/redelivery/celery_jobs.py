@@ -1,5 +1,6 @@
 # A Celery worker or producer. See jobKind in redelivery_jobs_linux_test.go.
 import os
+import socket
 import sys
 import time
 
@@ -7,11 +8,13 @@ from celery import Celery
 
 app: Celery = Celery("jobs")
 app.conf.update(task_acks_late=True, worker_redirect_stdouts=False, task_publish_retry=False)
-if "SENTINEL_PORT" in os.environ:
-    app.conf.broker_url = ";".join(f"sentinel://127.0.0.{n}:{os.environ['SENTINEL_PORT']}" for n in (1, 2, 3))
-    app.conf.broker_transport_options = {"master_name": "mymaster"}
+# Without keepalive, a waiting worker never learns that HAProxy has given it up.
+app.conf.broker_transport_options = {"socket_keepalive": True, "socket_keepalive_options": {socket.TCP_KEEPIDLE: 5, socket.TCP_KEEPINTVL: 5}}
+if "SENTINELS" in os.environ:
+    app.conf.broker_url = ";".join(f"sentinel://{address}" for address in os.environ["SENTINELS"].split(","))
+    app.conf.broker_transport_options["master_name"] = "mymaster"
 else:
-    app.conf.broker_url = f"redis://127.0.0.1:{os.environ['PORT']}"
+    app.conf.broker_url = f"redis://{os.environ['ADDRESS']}"
 
 
 @app.task(name="record", ignore_result=True)

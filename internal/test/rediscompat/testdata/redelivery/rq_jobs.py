@@ -1,5 +1,6 @@
 # An RQ worker or producer. See jobKind in redelivery_jobs_linux_test.go.
 import os
+import socket
 import sys
 import time
 
@@ -8,9 +9,12 @@ from rq import Queue, SimpleWorker
 
 
 def connect() -> Redis:
-    if "SENTINEL_PORT" in os.environ:
-        return Sentinel([(f"127.0.0.{n}", int(os.environ["SENTINEL_PORT"])) for n in (1, 2, 3)]).master_for("mymaster")
-    return Redis("127.0.0.1", int(os.environ["PORT"]))
+    if "SENTINELS" in os.environ:
+        addresses = [address.split(":") for address in os.environ["SENTINELS"].split(",")]
+        return Sentinel([(host, int(port)) for host, port in addresses]).master_for("mymaster")
+    # Without keepalive, a waiting worker does not learn that HAProxy has given it up.
+    keepalive = {socket.TCP_KEEPIDLE: 5, socket.TCP_KEEPINTVL: 5}
+    return Redis.from_url(f"redis://{os.environ['ADDRESS']}", socket_keepalive=True, socket_keepalive_options=keepalive)
 
 
 def record(job: str) -> None:

@@ -11,9 +11,9 @@ if ARGV[0] == 'worker' && !Sidekiq.server?
   Sidekiq::CLI.instance.run
 end
 
-options = {url: "redis://127.0.0.1:#{ENV['PORT']}"}
-if ENV['SENTINEL_PORT']
-  options = {url: 'redis://mymaster', sentinels: (1..3).map { |n| {host: "127.0.0.#{n}", port: ENV['SENTINEL_PORT']} }}
+options = {url: "redis://#{ENV['ADDRESS']}"}
+if ENV['SENTINELS']
+  options = {url: 'redis://mymaster', sentinels: ENV['SENTINELS'].split(',').map { |at| %i[host port].zip(at.split(':')).to_h }}
 end
 options[:reconnect_attempts] = 0 unless Sidekiq.server? # a resent push would repeat jobs
 Sidekiq.redis = options

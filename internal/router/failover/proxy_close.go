@@ -3,7 +3,6 @@ package failover
 import (
 	"errors"
 	"io"
-	"net"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/router/raftnode"
@@ -11,39 +10,48 @@ import (
 )
 
 // The leader closes a proxied connection once the follower's kernel has the last reply, which may be megabytes
-// ahead of the client. The follower then reads and drops the client's input until that reply has left. Otherwise
+// ahead of the client. The follower then reads and drops the client's input until the client has that reply. Otherwise
 // a command behind QUIT would make its kernel reset the connection, and discard the replies.
 
 const (
-	// sentPoll is how often the follower checks whether the last reply has left. No event reports that.
-	sentPoll = time.Second
-	// dropLimit is how long a client that reads nothing may send commands without learning that nobody runs them.
-	dropLimit = 10 * time.Second
+	// receivedPoll is how often the follower checks whether the client has the last reply. No event reports that.
+	receivedPoll = time.Second
+	// lingerLimit is how long the client may meanwhile read nothing. It is shorter than the leader's stall timeout,
+	// because a client that was killed does not learn that its commands are dropped.
+	lingerLimit = 10 * time.Second
 )
 
 var errNotReading = errors.New("the leader has closed the connection, and the client does not read the last replies")
 
+// readProgress watches a client that has yet to read its last replies.
+type readProgress struct {
+	output  *clientOutput
+	acked   int64     // bytes of output
+	ackedAt time.Time // when acked last grew; zero before the first check
+}
+
+// checkStall reports whether the client has acknowledged nothing for lingerLimit.
+func (p *readProgress) checkStall(peer netpoll.PeerState) bool {
+	acked := p.output.written.Load() - int64(peer.UnackedBytes)
+	if p.ackedAt.IsZero() || acked > p.acked {
+		p.acked, p.ackedAt = acked, time.Now()
+	}
+	return time.Since(p.ackedAt) > lingerLimit
+}
+
 // leaderInput forwards a client's input until the leader closes, and then drops it while the client reads.
 type leaderInput struct {
-	to     io.Writer
-	output *clientOutput
-
-	acked   int64     // bytes of output
-	ackedAt time.Time // when acked last grew; zero while input is forwarded
+	to       io.Writer
+	drops    bool
+	progress readProgress
 }
 
 func (w *leaderInput) Write(b []byte) (int, error) {
-	forwards := w.ackedAt.IsZero()
-	if forwards {
-		if n, err := w.to.Write(b); err == nil {
-			return n, nil
-		}
+	if !w.drops {
+		_, err := w.to.Write(b)
+		w.drops = err != nil
 	}
-	acked := w.output.written.Load() - int64(netpoll.InspectPeer(w.output.conn).UnackedBytes)
-	if forwards || acked > w.acked {
-		w.acked, w.ackedAt = acked, time.Now()
-	}
-	if time.Since(w.ackedAt) > dropLimit {
+	if w.drops && w.progress.checkStall(netpoll.InspectPeer(w.progress.output.conn)) {
 		return 0, errNotReading
 	}
 	return len(b), nil
@@ -56,14 +64,18 @@ func endLeaderInput(to raftnode.ProxyConn) {
 	_ = netpoll.TCPConnOf(to).CloseWrite()
 }
 
-// awaitSent returns once closing a client's connection would cut off no reply.
-func awaitSent(conn net.Conn, inputEnded <-chan struct{}) {
-	for netpoll.InspectPeer(conn).UnsentBytes > 0 {
-		_ = netpoll.TCPConnOf(conn).CloseWrite() // the client may wait for the end before it closes
+// awaitReceived returns once closing a client's connection would cut off no reply that the client is going to read.
+func awaitReceived(output *clientOutput, inputEnded <-chan struct{}) {
+	for progress := (readProgress{output: output}); ; {
+		peer := netpoll.InspectPeer(output.conn)
+		if peer.UnackedBytes == 0 || peer.Reset || progress.checkStall(peer) {
+			return
+		}
+		_ = netpoll.TCPConnOf(output.conn).CloseWrite() // the client may wait for the end before it closes
 		select {
 		case <-inputEnded:
 			return
-		case <-time.After(sentPoll):
+		case <-time.After(receivedPoll):
 		}
 	}
 }

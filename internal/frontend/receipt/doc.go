@@ -9,8 +9,8 @@
 //   - an orderly close by the client after that acknowledgement, unless the job returns on close.
 //
 // Neither the acknowledgement alone nor any other command confirms a job: Celery and RQ drop a job that they
-// have read if one of their next commands fails. So a job can still be lost if CLIENT PAUSE keeps them from
-// recording it, and then a router stops.
+// have read if one of their next commands fails. For the same reason no window ends during CLIENT PAUSE, and a
+// close confirms nothing if the pause has held a command of that connection.
 //
 // A dead connection looks open, so the kernel probes a client while it has a job. The router closes the connection
 // after 7 s without an answer, or 10 s without an acknowledgement of the reply. Only Linux reports either. A load

@@ -26,7 +26,7 @@ func (s *Session) Blocked() bool { return s.MayBlock() && s.replies.head == s.re
 
 // mustCancelWait reports whether a blocking command waits although the session is ending.
 func (s *Session) mustCancelWait() bool {
-	return s.client.wait == waiting && s.Blocked() && (s.left || s.client.quitting)
+	return s.client.wait == waiting && s.Blocked() && (s.HasHungUp() || s.client.quitting)
 }
 
 // cancelWait tells the core to end the wait.

@@ -58,15 +58,8 @@ func (j *jobState) noteError(prefix []byte) {
 	}
 }
 
-// noteDropped handles a command that never runs, because its client has left while it was held.
-func (j *jobState) noteDropped() {
-	if j.move == moving {
-		j.move = moveRefused
-	}
-}
-
-// RefusedMove reports whether the store has refused a command since a script took a job. If that job is
-// unconfirmed, the caller must end the connection, which returns it.
+// RefusedMove reports whether the store has refused a command since a script took a job, or a pause has dropped a
+// command of any worker. If a job is unconfirmed, the caller must end the connection, which returns it.
 func (s *Session) RefusedMove() bool { return s.client.jobs.move == moveRefused }
 
 // AwaitsMove reports whether a script has taken a job, and the store has yet to answer a later command.

@@ -25,9 +25,17 @@ type Session struct {
 	stats      statsRecorder
 
 	parked bool // parsing stopped before the end of the input
-	left   bool // the client has closed its side, so no command waits for others
-	ended  bool // and all its input has arrived; close once that is executed and replied to
+	peer   peerState
 }
+
+// peerState is how far the client has ended its side of the connection.
+type peerState uint8
+
+const (
+	peerOpen   peerState = iota
+	peerHungUp           // it has closed its side, but more of its input may follow
+	peerEnded            // all its input has arrived
+)
 
 // New returns the session of a connection. All sessions of a listener share limits and host.
 func New(id step.ConnID, limits *Limits, host Host) *Session {
@@ -115,7 +123,7 @@ func (s *Session) Sent() {
 
 // Closing reports whether the connection must be closed once Out is sent.
 func (s *Session) Closing() bool {
-	return s.replies.truncated || s.replies.len() == 0 && (s.client.quitting || s.ended && !s.parked)
+	return s.replies.truncated || s.replies.len() == 0 && (s.client.quitting || s.InputEnded() && !s.parked)
 }
 
 // Quit makes the session reply to its pending commands and read no more input.
@@ -125,7 +133,7 @@ func (s *Session) Quit() { s.client.quitting = true }
 func (s *Session) Quitting() bool { return s.client.quitting }
 
 // AwaitsOthers reports whether a command waits for an element, or for the end of a pause or a stop. The caller
-// must then watch for the end of the client's input, and call Leave or End.
+// must then watch for the end of the client's input, and call HangUp or End.
 func (s *Session) AwaitsOthers() bool { return s.Blocked() || s.holdsCommand() }
 
 // holdsCommand reports whether a pause or a stop keeps the next command from starting.
@@ -134,29 +142,34 @@ func (s *Session) holdsCommand() bool {
 	return d.wait == waitStop || d.wait == waitPause && d.stillWaiting()
 }
 
-// Leave records that the client has closed its side, although more of its input may follow. From now on, a command
+// HangUp records that the client has closed its side, although more of its input may follow. From now on, a command
 // that would wait for others ends the session instead: it takes nothing, and neither it nor a later one runs.
-func (s *Session) Leave() {
-	s.left = true
+func (s *Session) HangUp() {
+	s.peer = max(s.peer, peerHungUp)
 	s.dropHeldCommands()
 }
 
-// HasLeft reports whether Leave or End was called.
-func (s *Session) HasLeft() bool { return s.left }
+// HasHungUp reports whether HangUp or End was called.
+func (s *Session) HasHungUp() bool { return s.peer >= peerHungUp }
 
-// End is Leave after the client's last input. The session closes once it has executed and replied to all
+// End is HangUp after the client's last input. The session closes once it has executed and replied to all
 // commands received.
 func (s *Session) End() {
-	s.ended = true
-	s.Leave()
+	s.peer = peerEnded
+	s.dropHeldCommands()
 }
 
+// InputEnded reports whether End was called.
+func (s *Session) InputEnded() bool { return s.peer == peerEnded }
+
 func (s *Session) dropHeldCommands() {
-	if !s.left || !s.holdsCommand() {
+	if !s.HasHungUp() || !s.holdsCommand() {
 		return
 	}
 	s.client.quitting, s.parked = true, false
-	s.client.jobs.noteDropped()
+	if s.dispatcher.wait == waitPause {
+		s.client.jobs.move = moveRefused // the command may be the worker's record of its job
+	}
 }
 
 // HasPartialCommand reports whether the input ends in the middle of a command.

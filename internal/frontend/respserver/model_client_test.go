@@ -51,9 +51,11 @@ type modelClient struct {
 	sendsFIN  bool      // behind wire.unsent
 	readsLate bool      // only after it has sent everything
 
-	harmed   bool // by a reset, a kill, a stop or a lost snapshot
+	harmed   bool // by a reset, a kill or a lost snapshot
+	stopped  bool
+	hasQuit  bool // its session starts no more commands
+	wasHeld  bool // at that moment, a pause held its next command
 	heldAt   int  // length of the log when the client was gone and its next command held; -1 = that never happened
-	wasHeld  bool
 	detached bool
 }
 
@@ -208,16 +210,24 @@ func (k *modelClient) read(r *rand.Rand) error {
 	return nil
 }
 
+// listDueCommands returns the commands that must have run and have their replies, given the client's final log.
+func (k *modelClient) listDueCommands(log string) []modelCommand {
+	hungUp := k.ending == halfCloses || k.ending == closes
+	firstBlocking := slices.IndexFunc(k.script, func(c modelCommand) bool { return c.blocks })
+	switch {
+	case k.harmed, k.stopped && k.socket.broken: // input after a stop may reset the connection
+		return nil
+	case k.stopped || hungUp && k.wasHeld:
+		return k.script[:1+slices.IndexFunc(k.script, func(c modelCommand) bool { return c.logLength == len(log) })]
+	case hungUp && firstBlocking >= 0:
+		return k.script[:firstBlocking]
+	}
+	return k.script
+}
+
 // checkOutcome returns an error unless the client's log and replies are right for the way in which it has ended.
 func (k *modelClient) checkOutcome(log string) error {
-	hasLeft := k.ending == halfCloses || k.ending == closes
-	due := k.script // the commands that must run
-	if i := slices.IndexFunc(due, func(c modelCommand) bool { return c.blocks }); hasLeft && i >= 0 {
-		due = due[:i]
-	}
-	if k.harmed || hasLeft && k.wasHeld {
-		due = nil
-	}
+	due := k.listDueCommands(log)
 	dueLog, dueReplies := 0, 0
 	for _, cmd := range due {
 		dueLog, dueReplies = cmd.logLength, dueReplies+len(cmd.reply)
@@ -231,7 +241,7 @@ func (k *modelClient) checkOutcome(log string) error {
 		return fmt.Errorf("a held command ran after the client had gone")
 	case k.received < dueReplies && k.ending != closes:
 		return fmt.Errorf("it got %d of %d bytes of replies", k.received, dueReplies)
-	case k.detached != (k.harmed || k.ending != staysOpen):
+	case k.detached != (k.harmed || k.stopped || k.ending != staysOpen):
 		return fmt.Errorf("detached is %t", k.detached)
 	}
 	return nil

@@ -161,12 +161,6 @@ func (m *model) fail(k *modelClient, format string, args ...any) {
 		m.seed, k.name, fmt.Sprintf(format, args...), k.ending, k.tls != nil, k.conn.collectFacts())
 }
 
-func (c *Conn) collectFacts() facts {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.collectFactsLocked()
-}
-
 // run lets events happen until none is possible. Disturbances end after a while, and then every client must finish.
 func (m *model) run() {
 	const maxEvents = 1_000_000
@@ -253,7 +247,7 @@ func (m *model) disturb() {
 		k.harmed = true
 		k.conn.close(reasonIdle)
 	case n == 2 && m.seed%3 == 0:
-		k.harmed = true
+		k.stopped = true
 		k.conn.stop()
 	case n < 6 && m.seed%5 == 0:
 		m.limitRaised = true
@@ -284,10 +278,9 @@ func (m *model) calmDown() {
 	}
 }
 
-// reapLingering runs the reaper, and reports whether that has given a loop work. The clock stands still, so no
-// client is stalled.
+// reapLingering runs the reaper, and reports whether that has given a loop work.
 func (m *model) reapLingering() bool {
-	m.server.closeStalled(monoMillis())
+	m.server.reapIdle(m.server.unixSeconds())
 	return len(m.host.scheduler.listReady()) > 0 && slices.ContainsFunc(m.clients, func(k *modelClient) bool {
 		return !k.detached && k.conn.collectFacts().sent
 	})
@@ -303,11 +296,14 @@ func (m *model) noteRead(s *fakeSocket) {
 // observe checks the connections between two events.
 func (m *model) observe() {
 	idle := len(m.host.scheduler.listReady()) == 0 && len(m.engine.unflushed) == 0
+	m.limitRaised = m.limitRaised && m.server.requests.underPressure()
 	for _, k := range m.clients {
+		if s := k.conn.mu.session; s.Quitting() && !k.hasQuit {
+			k.hasQuit, k.wasHeld = true, s.State().Paused && m.server.pause.checks.Load() != 0
+		}
 		if k.detached {
 			continue
 		}
-		k.wasHeld = k.wasHeld || m.server.pause.checks.Load() != 0
 		if k.conn.flushDue.Load() {
 			m.reached[writeDelegated]++
 		}
@@ -340,23 +336,24 @@ func (m *model) checkWait(k *modelClient) {
 	c, reads := k.conn, k.socket.interest&unix.EPOLLIN != 0
 	f := c.collectFacts()
 	want := f.next()
-	if !reads {
-		want, _ = c.planMove()
+	if want == moveFeed && !reads && m.isRightlyThrottled(c) {
+		m.reached[readThrottled]++
+		return
 	}
 	cancels := f.awaitsOthers && f.runnable
 	awaitsClient := c.out.Pending() > 0 && !cancels // its limits may have grown, but the writer will wake it
 	var right bool
 	switch want {
 	case moveFeed:
-		right = reads || awaitsClient || m.limitRaised
+		right = reads || awaitsClient
 	case moveDiscard:
 		right = reads
 	case moveResume, moveSlice:
 		right = awaitsClient
 	case moveEnd:
-		right = c.isOutboxDone() && !f.inputEnded && !f.aborted // the reaper will find that the kernel is done
+		right = k.socket.sentFIN && !f.inputEnded && !c.isCutOff() // the reaper will find that the kernel is done
 	case moveBuffer: // no wake-up tells that the budget has room for input that can't run yet
-		right = reads || !f.awaitsOthers || f.left || k.socket.interest&unix.EPOLLRDHUP != 0
+		right = reads || !f.awaitsOthers || f.hungUp || k.socket.interest&unix.EPOLLRDHUP != 0
 	case moveAwaitHangUp:
 		m.reached[hangUpAwaited]++
 		right = reads || k.socket.interest&unix.EPOLLRDHUP != 0
@@ -366,12 +363,19 @@ func (m *model) checkWait(k *modelClient) {
 	if !right {
 		m.fail(k, "nothing will wake it for move %d", want)
 	}
-	if want == moveWait && c.throttled.Load() {
-		m.reached[readThrottled]++
-	}
-	if f.closing && c.isOutboxDone() && !f.sent {
+	if lingers := f.closing && c.isOutboxDone() && !f.sent; lingers && !k.socket.sentFIN {
+		m.fail(k, "its client will not learn that the replies have ended")
+	} else if lingers {
 		m.reached[closeLingers]++
 	}
+}
+
+// isRightlyThrottled reports whether the request budget will wake the connection, and would not admit it now.
+func (m *model) isRightlyThrottled(c *Conn) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_, waits := m.server.requests.mu.waiting[c]
+	return waits && (m.limitRaised || !c.admitReadLocked())
 }
 
 func (m *model) readLog(k *modelClient) string { return string(m.engine.run("GET", k.name).body) }

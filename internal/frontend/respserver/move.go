@@ -18,7 +18,7 @@ const (
 // collected anew for each decision, because any goroutine may change them once the connection's lock is released.
 type facts struct {
 	aborted    bool // the server has closed the connection
-	left       bool // the client has closed its side
+	hungUp     bool // the client has closed its side
 	inputEnded bool // and all its input was read
 
 	quitting bool // the session starts no more commands
@@ -36,8 +36,8 @@ type facts struct {
 	mayBuffer   bool // that budget has room for input that is not executed
 }
 
-// take returns the move for input that has just been read. That may differ from the move that asked for the read.
-func (f facts) take() move {
+// nextWithInput returns the move for input that has just been read. That may differ from the move that asked for the read.
+func (f facts) nextWithInput() move {
 	switch {
 	case f.aborted, f.inputEnded, f.quitting, f.closing:
 		return moveDiscard
@@ -81,7 +81,7 @@ func (f facts) wait() move {
 		return moveWait
 	case f.quitting, f.closing:
 		return moveDiscard
-	case f.awaitsOthers && !f.left:
+	case f.awaitsOthers && !f.hungUp:
 		return moveAwaitHangUp
 	}
 	return moveWait

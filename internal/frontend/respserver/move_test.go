@@ -5,14 +5,14 @@ import "testing"
 func TestEveryMove(t *testing.T) {
 	var f facts
 	all := []*bool{
-		&f.aborted, &f.left, &f.inputEnded, &f.quitting, &f.closing, &f.sent, &f.full, &f.runnable, &f.multiRound,
+		&f.aborted, &f.hungUp, &f.inputEnded, &f.quitting, &f.closing, &f.sent, &f.full, &f.runnable, &f.multiRound,
 		&f.awaitsOthers, &f.streaming, &f.wantsOutput, &f.behind, &f.farBehind, &f.holdsLittle, &f.mayBuffer,
 	}
 	for bits := range 1 << len(all) {
 		for i, fact := range all {
 			*fact = bits>>i&1 == 1
 		}
-		m, taken := f.next(), f.take()
+		m, taken := f.next(), f.nextWithInput()
 		check := func(rule string, broken bool) {
 			if broken {
 				t.Fatalf("%s: moves %d and %d for %+v", rule, m, taken, f)
@@ -27,12 +27,12 @@ func TestEveryMove(t *testing.T) {
 		check("input that can't run is not kept", (m == moveBuffer || taken == moveBuffer) && runsNoMore)
 		check("unchanged facts lead to the planned move", (m == moveFeed || m == moveBuffer) && taken != m && !f.multiRound)
 		check("an ended input is not watched", (reads || m == moveAwaitHangUp) && f.inputEnded)
-		check("a hang-up is awaited once", m == moveAwaitHangUp && f.left)
+		check("a hang-up is awaited once", m == moveAwaitHangUp && f.hungUp)
 		check("no reply is cut off", m == moveEnd && !f.aborted && !(f.closing && f.sent))
 		check("buffering is bounded", m == moveBuffer && !f.holdsLittle && !f.mayBuffer)
 		check("only unread replies delay ready work", idles && f.runnable && !f.closing && !f.behind && !f.streaming)
 		check("nothing delays a cancellation", idles && f.awaitsOthers && f.runnable && !f.closing)
-		check("a wait for others notices the client's end", m == moveWait && f.awaitsOthers && !f.left && !f.inputEnded)
+		check("a wait for others notices the client's end", m == moveWait && f.awaitsOthers && !f.hungUp && !f.inputEnded)
 		check("a closing connection leaves no input unread", idles && runsNoMore && !f.inputEnded && m != moveDiscard)
 	}
 }

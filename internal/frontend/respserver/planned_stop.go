@@ -70,16 +70,6 @@ func (c *Conn) isStopPlanned() bool {
 	return w.stopping.Load() || n != noProxy && w.stoppingProxies[n].Load() > 0
 }
 
-// chooseWindowMillis returns the window of the connection's jobs. The default is long only so that a load balancer can
-// detect a dead client. A longer one says that workers can stall, so a stop rather repeats their jobs than shortens it.
-func (c *Conn) chooseWindowMillis() int64 {
-	window := c.server.Settings().RedeliverMillis
-	if window <= config.DefaultRedeliverWindow.Milliseconds() && c.isStopPlanned() {
-		return stopWindow.Milliseconds()
-	}
-	return window
-}
-
 func (s *Server) awaitReceipts(clients func() []*Conn, abort <-chan struct{}) {
 	if !s.Redelivers() {
 		return

@@ -146,6 +146,7 @@ func (s *Server) Deliver() {
 	h.recipients.to = nil
 	h.recipients.Unlock()
 	for _, c := range to {
+		c.getsMessages.Store(true)
 		c.collect()
 	}
 	for _, c := range to { // collect for all before the first write: the sender may be among them

@@ -27,8 +27,9 @@ type readIndexGate struct {
 
 // gatedOutput is the output that a connection may write once a round is confirmed.
 type gatedOutput struct {
-	conn *Conn
-	upTo link.Watermark
+	conn       *Conn
+	upTo       link.Watermark
+	leftToLoop bool // set by writeBatch
 }
 
 func (g *readIndexGate) init(s *Server) {
@@ -93,7 +94,7 @@ func (g *readIndexGate) submit(c *Conn) bool {
 		c.out.AllowUpTo(m)
 		return true
 	}
-	g.mu.gate.Hold(gatedOutput{c, m}, round)
+	g.mu.gate.Hold(gatedOutput{conn: c, upTo: m}, round)
 	g.startRoundLocked()
 	return false
 }
@@ -111,18 +112,30 @@ func (g *readIndexGate) onConfirmed() {
 	g.mu.releasing = true
 	for g.dequeueConfirmedLocked() {
 		g.mu.Unlock()
-		for i := range g.batch {
-			h := &g.batch[i]
-			h.conn.out.AllowUpTo(h.upTo) // not earlier: a connection may occur twice, with others in between
-			h.conn.out.FlushBatched(&g.writes)
-		}
-		g.writes.Write()
-		for i := range g.batch {
-			g.batch[i].conn.wakeWaiting()
-		}
+		g.writeBatch()
 		g.mu.Lock()
 	}
 	g.mu.releasing = false
+}
+
+// writeBatch writes the released output. Other loops begin with their shares after the messages have left.
+func (g *readIndexGate) writeBatch() {
+	for i := range g.batch {
+		h := &g.batch[i]
+		h.conn.out.AllowUpTo(h.upTo) // not earlier: a connection may occur twice, with others in between
+		h.leftToLoop = h.conn.leavesWriteToLoop(&g.writes)
+		if !h.leftToLoop {
+			h.conn.out.FlushBatched(&g.writes)
+		}
+	}
+	g.writes.Write()
+	for _, h := range g.batch {
+		if h.leftToLoop {
+			h.conn.wakeToWrite()
+		} else {
+			h.conn.wakeWaiting()
+		}
+	}
 }
 
 // dequeueConfirmedLocked moves the confirmed entries from the queue to the batch, and reports whether there

@@ -39,8 +39,11 @@ func (c *Conn) checkIdle(now, timeout int64) {
 	if !c.mu.TryLock() {
 		return // busy, hence not idle
 	}
-	if c.mu.session.Waiting() || c.out.Pending() > 0 || c.throttled.Load() || c.mu.jobs.Len() > 0 {
+	if c.mu.session.Waiting() || c.out.Pending() > 0 || c.throttled.Load() || c.mu.jobs.Len() > 0 || c.mu.finished {
 		c.servedAt = now // waiting for a reply, reading it slowly, or starting a job is not idleness
+	}
+	if c.mu.finished {
+		c.socket.Wake() // no event reports that the kernel has sent the last reply
 	}
 	if idle >= shrinkAfter {
 		c.mu.session.Shrink()

@@ -26,9 +26,11 @@ func withJobQueue(c *Config) {
 
 // popJob has the worker pop from q, and returns its connection with the job ready for a Flush. The engine
 // holds further replies.
-func popJob(e *mapEngine, worker *testClient) *Conn {
+func popJob(e *mapEngine, worker *testClient) *Conn { return takeJobWith(e, worker, "RPOP q") }
+
+func takeJobWith(e *mapEngine, worker *testClient, command string) *Conn {
 	e.holdReplies()
-	worker.send("RPOP q\r\n")
+	worker.send(command + "\r\n")
 	<-e.arrived
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -149,4 +151,63 @@ func TestOnlyAClientWithAJobIsProbed(t *testing.T) {
 	<-e.arrived
 	e.release()
 	awaitInterval(15)
+}
+
+// A worker gives up while a pause holds its command. If that is its next pop, it has finished its job. Any other
+// command may be its record of the job, which never runs.
+func TestWorkerLeavesDuringAPause(t *testing.T) {
+	for held, confirmed := range map[string]int64{"SET started j": 0, "RPOP q": 1} {
+		s, e := startPort(t, withJobQueue)
+		admin, worker := dial(t, s), dial(t, s)
+		admin.expect("LPUSH q j", ":1")
+		c := popJob(e, worker)
+		e.release()
+		flushAll(map[Replies]bool{c: true})
+		worker.want("$1", "j")
+		admin.expect("CLIENT PAUSE 3600000 WRITE", "+OK")
+		worker.send(held + "\r\n")
+		require.Eventually(t, "the command is held", func() bool { return s.pausedClients() == 1 })
+		worker.conn.Close()
+		require.Eventually(t, "the worker is gone", func() bool { return s.ConnCount() == 1 })
+		require.Equal(t, e.confirmedJobs.Load(), confirmed)
+	}
+}
+
+// A scheduler has done its part in time, so its window must not end while the store or a pause delays its push. A
+// pause also delays a worker that records its job on another connection.
+func TestDelayedRecordKeepsAJob(t *testing.T) {
+	for name, delay := range map[string]func(s *Server, e *mapEngine, worker *testClient) (end func()){
+		"by the store": func(_ *Server, e *mapEngine, worker *testClient) func() {
+			worker.send("LPUSH next j\r\n")
+			<-e.arrived
+			return e.release
+		},
+		"by a pause": func(s *Server, _ *mapEngine, _ *testClient) func() {
+			(*host)(s).Pause(60*minute, false)
+			return (*host)(s).Unpause
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, e := startPort(t, withJobQueue)
+			near, far, err := netpoll.Pair() // a Unix socket is never silent
+			require.NoError(t, err)
+			defer near.Close()
+			s.serveConn(far)
+			worker := newTestClient(t, near)
+			c := takeJobWith(e, worker, `EVAL "return 'j'" 1 q`)
+			flushAll(map[Replies]bool{c: true})
+			worker.want("$1", "j")
+			passWindows := func() {
+				for range 3 {
+					s.tickReceipts([]*Conn{c}, s.Settings().RedeliverMillis)
+				}
+			}
+			end := delay(s, e, worker)
+			passWindows()
+			require.Equal(t, e.confirmedJobs.Load(), 0)
+			end()
+			passWindows()
+			require.Equal(t, e.confirmedJobs.Load(), 1)
+		})
+	}
 }

@@ -1,6 +1,7 @@
 package respserver
 
 import (
+	"maps"
 	"slices"
 	"sync"
 
@@ -76,10 +77,7 @@ func (b *requestBudget) takeWaitingLocked() []*Conn {
 	if len(b.mu.waiting) == 0 {
 		return nil
 	}
-	list := make([]*Conn, 0, len(b.mu.waiting))
-	for w := range b.mu.waiting {
-		list = append(list, w)
-	}
+	list := slices.SortedFunc(maps.Keys(b.mu.waiting), compareIDs) // so that a seed can be replayed
 	clear(b.mu.waiting)
 	return list
 }

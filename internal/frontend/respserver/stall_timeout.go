@@ -63,7 +63,6 @@ func (c *Conn) measureStall(now int64) (st stall) {
 		unread = 0
 	} else if c.mu.finished {
 		unread += c.socket.UnsentBytes()
-		c.socket.Wake() // no event reports that the kernel has sent everything
 	}
 	queued := int64(c.mu.session.TransactionBytes())
 	st.inTransaction = unread == 0 && !unsent && queued > 0 && !c.awaitsRouterLocked()

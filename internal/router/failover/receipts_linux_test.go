@@ -195,23 +195,6 @@ func TestLateRefusalReturnsTheJobOfAnIdleScheduler(t *testing.T) {
 	require.Equal(t, db.ZCard(t.Context(), "q:schedule").Val(), 1)
 }
 
-// The scheduler has done its part in time, so the window must not end while the store delays the push.
-func TestDelayedPushKeepsAScheduledJob(t *testing.T) {
-	t.Parallel()
-	s, db, lead, _ := startWithJobQueues(t)
-	ctx := t.Context()
-	require.NoError(t, db.Do(ctx, "ZADD", "q:schedule", 1, "j").Err())
-	scheduler, _, _ := s.command(lead, "PING")
-	s.exchange(scheduler, `EVAL "redis.call('ZREM', KEYS[1], 'j') return 'j'" 1 q:schedule`, "$1\r\nj\r\n")
-	s.takeJob(db, lead, "q:later") // its window ends last
-	s.exchange(scheduler, "CLIENT PAUSE 3600000 WRITE\r\nLPUSH q:a j", "+OK\r\n")
-	require.NoError(t, db.ConfigSet(ctx, "redeliver-window", "2000").Err())
-	require.Eventually(t, "a window has ended", func() bool { return !strings.Contains(db.Info(ctx).Val(), "jobs_in_delivery:2") })
-	require.NoError(t, db.ClientKill(ctx, scheduler.LocalAddr().String()).Err())
-	s.awaitInfo(db, "jobs_in_delivery:0")
-	require.Equal(t, db.ZCard(ctx, "q:schedule").Val(), 1)
-}
-
 // A follower that is killed during its stop may be back, with new clients, before the leader has finished its wait.
 func TestNoPopIsHeldAfterAFollowersStop(t *testing.T) {
 	t.Parallel()

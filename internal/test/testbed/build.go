@@ -23,7 +23,8 @@ func Build(dir string, race bool) (Binaries, error) {
 	}
 	args, cgo := []string{"build", "-buildvcs=false", "-ldflags=-w", "-o", dir + string(filepath.Separator)}, "CGO_ENABLED=0"
 	if race {
-		args, cgo = append(args, "-race"), "CGO_ENABLED=1"
+		// The tag is that of deploy/test.sh, so that both share the build cache.
+		args, cgo = append(args, "-race", "-tags", "pebblegozstd"), "CGO_ENABLED=1"
 	}
 	const services = "github.com/distributedstorage/ds/services/"
 	cmd := exec.Command("go", append(args, services+"router", services+"server", services+"dsctl")...)

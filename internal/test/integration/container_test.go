@@ -30,23 +30,29 @@ type container struct {
 // archive keeps all restore points, so the age of a sample does not matter.
 func startContainer(t *testing.T, b testbed.Binaries, dir string) *container {
 	t.Helper()
+	archive := filepath.Join(dir, "archive")
+	require.NoError(t, os.MkdirAll(archive, 0o700))
+	p := defineOneProcess(t, b, dir, "--archive", archive, "--archive-keep", "0", "--table-budget", "8MiB")
+	require.NoError(t, p.Start())
+	require.Success(t)(p.WaitForLog(t.Context(), "Ready to accept connections"))
+	return &container{Program: p, t: t, binaries: b, address: p.Flag("--clients"), archive: archive}
+}
+
+// defineOneProcess returns dsctl under the name redis-server, on the subdirectory data of dir. It has not been
+// started. If the test fails, it prints the log.
+func defineOneProcess(t *testing.T, b testbed.Binaries, dir string, flags ...string) *testbed.Program {
+	t.Helper()
 	program := filepath.Join(t.TempDir(), "redis-server")
 	require.NoError(t, os.Symlink(b.Dsctl, program))
-	c := &container{t: t, binaries: b, address: testbed.FreePort().String(), archive: filepath.Join(dir, "archive")}
-	require.NoError(t, os.MkdirAll(c.archive, 0o700))
-	c.Program = &testbed.Program{Name: "redis-server", Binary: program, Dir: filepath.Join(dir, "data"), Args: []string{
-		"--appendonly", "yes", "--clients", c.address, "--ops", testbed.FreePort().String(),
-		"--archive", c.archive, "--archive-keep", "0", "--table-budget", "8MiB",
-	}}
-	require.NoError(t, c.Start())
+	args := []string{"--appendonly", "yes", "--clients", testbed.FreePort().String(), "--ops", testbed.FreePort().String()}
+	p := &testbed.Program{Name: "redis-server", Binary: program, Dir: filepath.Join(dir, "data"), Args: append(args, flags...)}
 	t.Cleanup(func() {
-		c.Close()
+		p.Close()
 		if t.Failed() {
-			t.Logf("%s:\n%s", b.Dsctl, c.Tail(15))
+			t.Logf("%s:\n%s", b.Dsctl, p.Tail(15))
 		}
 	})
-	require.Success(t)(c.WaitForLog(t.Context(), "Ready to accept connections"))
-	return c
+	return p
 }
 
 // awaitArchived writes a key to database 2, and waits until the archive has it, and so all earlier writes.

@@ -59,6 +59,9 @@
 //
 // TestHostileClients measures the effect of abusive clients on the others. Pass -full for the full size.
 //
+// TestTaggedReplies checks that each connection gets exactly its own replies, in every layout and with four event
+// loops. -full makes it ten times as long, and -seed repeats the commands of a run.
+//
 // The simulator covers power loss, failing syncs and clock skew.
 //
 //test:processes

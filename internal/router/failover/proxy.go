@@ -173,7 +173,7 @@ func (r *Router) proxy(conn net.Conn, to raftnode.ProxyConn, leader int) {
 	inputEnded := make(chan struct{})
 	r.tasks.Go(func() {
 		defer resetProxy(to)
-		err := copyStream(&leaderInput{to: to, progress: readProgress{output: output}}, conn)
+		err := copyStream(&leaderInput{to: to, output: output}, conn)
 		close(inputEnded)
 		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
 			conn.Close()

@@ -25,14 +25,13 @@ var errNotReading = errors.New("the leader has closed the connection, and the cl
 
 // readProgress watches a client that has yet to read its last replies.
 type readProgress struct {
-	output  *clientOutput
 	acked   int64     // bytes of output
 	ackedAt time.Time // when acked last grew; zero before the first check
 }
 
 // checkStall reports whether the client has acknowledged nothing for lingerLimit.
-func (p *readProgress) checkStall(peer netpoll.PeerState) bool {
-	acked := p.output.written.Load() - int64(peer.UnackedBytes)
+func (p *readProgress) checkStall(output *clientOutput) bool {
+	acked := output.written.Load() - int64(netpoll.InspectPeer(output.conn).UnackedBytes)
 	if p.ackedAt.IsZero() || acked > p.acked {
 		p.acked, p.ackedAt = acked, time.Now()
 	}
@@ -42,6 +41,7 @@ func (p *readProgress) checkStall(peer netpoll.PeerState) bool {
 // leaderInput forwards a client's input until the leader closes, and then drops it while the client reads.
 type leaderInput struct {
 	to       io.Writer
+	output   *clientOutput
 	drops    bool
 	progress readProgress
 }
@@ -51,7 +51,7 @@ func (w *leaderInput) Write(b []byte) (int, error) {
 		_, err := w.to.Write(b)
 		w.drops = err != nil
 	}
-	if w.drops && w.progress.checkStall(netpoll.InspectPeer(w.progress.output.conn)) {
+	if w.drops && w.progress.checkStall(w.output) {
 		return 0, errNotReading
 	}
 	return len(b), nil
@@ -66,9 +66,10 @@ func endLeaderInput(to raftnode.ProxyConn) {
 
 // awaitReceived returns once closing a client's connection would cut off no reply that the client is going to read.
 func awaitReceived(output *clientOutput, inputEnded <-chan struct{}) {
-	for progress := (readProgress{output: output}); ; {
+	var progress readProgress
+	for {
 		peer := netpoll.InspectPeer(output.conn)
-		if peer.UnackedBytes == 0 || peer.Reset || progress.checkStall(peer) {
+		if peer.UnackedBytes == 0 || peer.Reset || progress.checkStall(output) {
 			return
 		}
 		_ = netpoll.TCPConnOf(output.conn).CloseWrite() // the client may wait for the end before it closes
@@ -76,6 +77,16 @@ func awaitReceived(output *clientOutput, inputEnded <-chan struct{}) {
 		case <-inputEnded:
 			return
 		case <-time.After(receivedPoll):
+		}
+	}
+}
+
+// closeAbandonedClients closes the clients that do not read, and whose connection to the leader is gone, as after an
+// eviction. The copy of their replies is blocked in a write, and can't notice that.
+func (r *Router) closeAbandonedClients() {
+	for _, p := range r.listProxied() {
+		if o := p.output; o.writing.Load() && netpoll.WasReset(p.to) && o.abandoned.checkStall(o) {
+			p.conn.Close()
 		}
 	}
 }

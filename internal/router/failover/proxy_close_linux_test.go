@@ -13,6 +13,7 @@ import (
 
 // proxyRig has the two outer ends of a proxied connection.
 type proxyRig struct {
+	follower       Router
 	client, leader *net.TCPConn
 	ended          atomic.Bool
 }
@@ -24,7 +25,7 @@ func startProxy(t *testing.T) *proxyRig {
 	to, rig.leader = connectPair(t)
 	require.NoError(t, conn.SetWriteBuffer(1<<20))
 	require.NoError(t, rig.client.SetReadBuffer(32<<10))
-	r := new(Router)
+	r := &rig.follower
 	r.mu.proxied = map[net.Conn]proxied{}
 	r.tasks.Go(func() {
 		r.proxy(conn, to, 0)
@@ -73,4 +74,17 @@ func TestSilentClientDoesNotKeepItsProxy(t *testing.T) {
 	n, err := io.Copy(io.Discard, rig.client)
 	require.NoError(t, err)
 	require.Equal(t, n, size)
+}
+
+func TestEvictedClientDoesNotKeepItsProxy(t *testing.T) {
+	t.Parallel()
+	rig := startProxy(t)
+	go flood(rig.leader)
+	require.Eventually(t, "the output to be full", func() bool { return netpoll.InspectPeer(rig.leader).UnsentBytes > 1<<20 })
+	require.NoError(t, rig.leader.SetLinger(0)) // as when its kernel gives up
+	rig.leader.Close()
+	require.Eventually(t, "the end of the proxy", func() bool {
+		rig.follower.closeAbandonedClients()
+		return rig.ended.Load()
+	})
 }

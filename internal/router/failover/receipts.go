@@ -3,6 +3,7 @@ package failover
 import (
 	"context"
 	"io"
+	"maps"
 	"net"
 	"slices"
 	"sync/atomic"
@@ -82,7 +83,7 @@ func resetProxy(to net.Conn) { netpoll.TCPConnOf(to).Close() }
 // awaitReset returns when a client whose input has ended resets its connection, or when done is closed. A client
 // that has closed before a reply arrives does that, and no read reports it.
 func awaitReset(conn net.Conn, done <-chan struct{}) {
-	for !netpoll.InspectPeer(conn).Reset {
+	for !netpoll.WasReset(conn) {
 		select {
 		case <-done:
 			return
@@ -95,9 +96,11 @@ func awaitReset(conn net.Conn, done <-chan struct{}) {
 type clientOutput struct {
 	conn           net.Conn
 	written        atomic.Int64
-	checked, acked int64  // bytes written and acknowledged at the last call of checkLag
-	probed         bool   // see checkSilence
-	addr           string // see address
+	writing        atomic.Bool
+	checked, acked int64        // bytes written and acknowledged at the last call of checkLag
+	abandoned      readProgress // see closeAbandonedClients
+	probed         bool         // see checkSilence
+	addr           string       // see address
 }
 
 // address returns the client's address. It is formatted only once, since all clients are inspected five times a second.
@@ -109,7 +112,9 @@ func (o *clientOutput) address() string {
 }
 
 func (o *clientOutput) Write(b []byte) (int, error) {
+	o.writing.Store(true)
 	n, err := o.conn.Write(b)
+	o.writing.Store(false)
 	o.written.Add(int64(n))
 	return n, err
 }
@@ -139,12 +144,13 @@ type clientReport struct {
 	silent  []string
 }
 
-// watchClients maintains the clientReport until the router stops.
+// watchClients maintains the clientReport, and closes abandoned clients, until the router stops.
 func (r *Router) watchClients() {
 	for tick := time.Tick(raftcore.StatusTicks * raftcore.TickMillis * time.Millisecond); ; {
 		select {
 		case <-tick:
 			r.clientReport.Store(new(r.inspectClients()))
+			r.closeAbandonedClients()
 		case <-r.stop:
 			return
 		}
@@ -161,7 +167,8 @@ func (r *Router) inspectClients() clientReport {
 		r.warnIfPeersAreHidden()
 	}
 	report, toProbe := clientReport{lagging: map[string]int64{}}, leaderState.ProbedClients[r.cfg.Number]
-	for _, o := range r.listOutputs() {
+	for _, p := range r.listProxied() {
+		o := p.output
 		if !leaderState.Redelivers && !o.probed {
 			continue
 		}
@@ -180,13 +187,10 @@ func (r *Router) inspectClients() clientReport {
 	return report
 }
 
-func (r *Router) listOutputs() (outputs []*clientOutput) {
+func (r *Router) listProxied() []proxied {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, p := range r.mu.proxied {
-		outputs = append(outputs, p.output)
-	}
-	return outputs
+	return slices.Collect(maps.Values(r.mu.proxied))
 }
 
 // limitProbedClients returns the value of raftnode.State.ProbedClients.

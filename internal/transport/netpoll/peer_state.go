@@ -48,6 +48,12 @@ func InspectPeer(conn net.Conn) (state PeerState) {
 	return state
 }
 
+// WasReset returns only PeerState.Reset, which takes fewer system calls.
+func WasReset(conn net.Conn) (reset bool) {
+	withDescriptor(conn, func(fd int) { reset = wasReset(fd) })
+	return reset
+}
+
 // ProbePeer starts or ends the probing of a connection that the Go runtime serves. The Silence of a probed peer that
 // is alive stays below ProbeInterval plus a round trip. It has no effect where InspectPeer reports nothing.
 func ProbePeer(conn net.Conn, on bool) {

@@ -7,4 +7,6 @@ func CanInspectPeers() bool { return false }
 
 func inspectPeer(int) PeerState { return PeerState{} }
 
+func wasReset(int) bool { return false }
+
 func probePeer(int, bool) {}

@@ -43,6 +43,23 @@ func TestSubscriberThatStaysBehindCanLeave(t *testing.T) {
 	}
 }
 
+// The message reaches the mailbox after QUIT has run, and before the connection finishes.
+func TestNoMessageFollowsQuit(t *testing.T) {
+	s, e := startPort(t, nil)
+	sub, pub := dial(t, s), dial(t, s)
+	sub.send("HELLO 3\r\nSUBSCRIBE c\r\nECHO subscribed\r\n")
+	for sub.line() != "subscribed" {
+	}
+	e.holdReplies()
+	sub.send("SET k v\r\nQUIT\r\n")
+	<-e.arrived
+	pub.expect("PUBLISH c late", ":1")
+	e.release()
+	rest, err := io.ReadAll(sub.in)
+	require.NoError(t, err)
+	require.Equal(t, string(rest), "+OK\r\n+OK\r\n")
+}
+
 // At a stop, a client's time to read begins with its last reply.
 func TestLateReplyAtAStop(t *testing.T) {
 	const values, valueBytes = 20, 900 << 10 // more than the kernel's buffers

@@ -154,6 +154,9 @@ func (r *jobRun) drain(t *testing.T) (tallies map[string]jobTally) {
 	if err != nil {
 		t.Error(err)
 	}
+	for _, job := range tallies["rq"].missing {
+		t.Logf("RQ's record of its job %d: %v", job, r.db.HMGet(t.Context(), fmt.Sprint("rq:job:rq-", job), "status", "started_at", "ended_at"))
+	}
 	for _, kind := range jobKinds {
 		sum := tallies[kind.name]
 		t.Logf("%s: %d done, %d lost, %d repeated, %d in the library's recovery set",

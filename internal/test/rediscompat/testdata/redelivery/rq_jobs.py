@@ -19,7 +19,7 @@ def connect() -> Redis:
 
 def record(job: str) -> None:
     time.sleep(float(os.environ["JOB_SECONDS"]))
-    os.write(1, f"done {job}\n".encode())
+    os.write(1, f"\ndone {job}\n".encode())  # the pub/sub thread may be in the middle of a line of its traceback
 
 
 if __name__ == "__main__" and sys.argv[1] == "worker":

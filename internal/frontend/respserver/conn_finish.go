@@ -2,7 +2,7 @@ package respserver
 
 import "time"
 
-// A connection that ends in order delivers all its replies. Only the stall timeout limits that, unless the server stops.
+// A connection that ends in order delivers all its replies. Only the stall timeout or a stop limits that.
 
 // finishLocked ends the output of a closing session, behind its last reply. It may be called again.
 func (c *Conn) finishLocked() {

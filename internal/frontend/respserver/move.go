@@ -36,7 +36,7 @@ type facts struct {
 	mayBuffer   bool // that budget has room for input that is not executed
 }
 
-// nextWithInput returns the move for input that has just been read. That may differ from the move that asked for the read.
+// nextWithInput returns the move for input that has just been read. It may differ from the planned move.
 func (f facts) nextWithInput() move {
 	switch {
 	case f.aborted, f.inputEnded, f.quitting, f.closing:

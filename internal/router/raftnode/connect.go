@@ -20,7 +20,8 @@ const (
 	maxRetryDelay = 200 * time.Millisecond
 	// callBackDelay is how long the router with the lower number waits for the other one to open the
 	// session. Both dial, since DNS may be stale in one direction, but simultaneous sessions would replace
-	// each other.
+	// each other. It waits between two connections: a hello that has waited may be that of a process which has
+	// stopped meanwhile, and would make the volume pass for an older copy of itself.
 	callBackDelay = 2 * maxRetryDelay
 )
 
@@ -30,23 +31,35 @@ var errMemberNumber = errors.New("give all three the same --routers, in the same
 // dialPeer dials a member whenever there is no session with it. It also dials until the address has led to
 // that member once, since proxied clients need it even if the session was dialed from the other end.
 func (m *Member) dialPeer(n int) {
-	verified := false
+	verified, waited := false, false
 	for delay := time.Duration(0); m.sleep(delay); delay = rand.N(maxRetryDelay) {
+		awaitsCall := m.cfg.Number < n && !waited
+		waited = false
 		if verified && m.currentSession(n) != nil {
 			continue
 		}
-		conn, err := net.DialTimeout("tcp", m.cfg.Addresses[n], dialTimeout)
-		if err != nil {
-			continue
+		reached := m.dialOnce(n, !awaitsCall)
+		verified = verified || reached
+		if reached && awaitsCall {
+			waited = m.sleep(callBackDelay)
 		}
-		m.serveConn(conn, func() error {
-			s, err := m.handshakeOutbound(conn, n)
-			if verified = verified || err == nil; s != nil {
-				return s.run(true)
-			}
-			return err
-		})
 	}
+}
+
+// dialOnce reports whether the address has led to member n. If mayOpen is set and there is no session, it runs one.
+func (m *Member) dialOnce(n int, mayOpen bool) (reached bool) {
+	conn, err := net.DialTimeout("tcp", m.cfg.Addresses[n], dialTimeout)
+	if err != nil {
+		return false
+	}
+	m.serveConn(conn, func() error {
+		s, err := m.handshakeOutbound(conn, n, mayOpen)
+		if reached = err == nil; s != nil {
+			return s.run(true)
+		}
+		return err
+	})
+	return reached
 }
 
 // acceptPeers accepts connections until the listener is closed. Other errors, such as a lack of file
@@ -110,17 +123,14 @@ func exchangeFirstFrames(open net.Conn, first frame, deadline time.Time) (frame,
 }
 
 // handshakeOutbound checks that a dialed connection leads to member n. It returns a new session, or nil if
-// one exists already.
-func (m *Member) handshakeOutbound(conn net.Conn, n int) (*session, error) {
+// one exists already or mayOpen is not set.
+func (m *Member) handshakeOutbound(conn net.Conn, n int, mayOpen bool) (*session, error) {
 	open, err := link.Open(conn, link.Caller, m.cfg.Secret, m.cfg.Encrypt, handshakeTimeout)
 	if err != nil {
 		return nil, err
 	}
-	if m.cfg.Number < n {
-		m.sleep(callBackDelay)
-	}
 	own := helloFrame(*m.hello.Load())
-	if m.currentSession(n) != nil {
+	if !mayOpen || m.currentSession(n) != nil {
 		own = frame{kind: kindAttach} // names no session, so the other end just closes
 	}
 	first, err := exchangeFirstFrames(open, own, time.Now().Add(handshakeTimeout))

@@ -37,6 +37,7 @@ func (h *host) Pause(wait int64, all bool) {
 	p.checks.Or(uint32(kind))
 	p.mu.end = max(p.mu.end, now+wait)
 	p.mu.timer.Reset(time.Duration(p.mu.end-now) * time.Millisecond)
+	h.server().wakeAll() // a command that an earlier pause has held may be held again
 }
 
 // Unpause implements resp.Host.
@@ -53,6 +54,10 @@ func (s *Server) unpause(now int64) {
 	p.mu.end = 0
 	p.mu.timer.Stop()
 	p.checks.Store(0)
+	s.wakeAll()
+}
+
+func (s *Server) wakeAll() {
 	for _, c := range s.connections() {
 		c.socket.Wake()
 	}

@@ -235,20 +235,25 @@ func (s *scenario) serve(i int, f *wire.Frame) (entry string) {
 	return entry
 }
 
+func (s *scenario) putRow(key, value []byte) error {
+	row, before := rows.ReadRow(key, value), rows.ReadRow(key, s.disk[string(key)])
+	more := row.Hint.Owed
+	if row.Hint.Head == before.Hint.Head {
+		more &^= before.Hint.Owed
+	}
+	if more != 0 {
+		s.addTrace("owe " + string(row.Key) + serverSuffix("to", more))
+	}
+	s.disk[string(key)] = value
+	return nil
+}
+
 // runJournal executes the journal operations. It traces new hints, and reads by rounds.
 func (s *scenario) runJournal() {
 	at := func(r step.Range) []byte { return bytes.Clone(s.e.JournalBytes[r.From:r.To]) }
 	for _, op := range s.e.Journal {
 		key, value := at(op.Key), at(op.Value)
-		row, before := rows.ReadRow(key, value), rows.ReadRow(key, s.disk[string(key)])
-		more := row.Hint.Owed
-		if row.Hint.Head == before.Hint.Head {
-			more &^= before.Hint.Owed
-		}
-		if more != 0 {
-			s.addTrace("owe " + string(row.Key) + serverSuffix("to", more))
-		}
-		s.disk[string(key)] = value
+		_ = rows.Ungroup(s.putRow)(key, value)
 	}
 	for _, r := range s.e.JournalReads {
 		if peers.From(uint32(r.Token)).Caller() == peers.ByRound {

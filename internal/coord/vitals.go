@@ -7,7 +7,6 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/peers"
 	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/coord/rounds"
-	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
@@ -126,7 +125,7 @@ func (c *Core) HasHint(db kv.DB, key []byte) bool {
 // DefersHintRemoval reports whether the removal of the key's hint has yet to be given to the journal. It is
 // for tests.
 func (c *Core) DefersHintRemoval(db kv.DB, key []byte) bool {
-	return c.journal.DefersDelete(c.journal.HintKey(rows.EntryRows, db, kv.HashKey(db, key), key))
+	return c.journal.DefersRemoval(db, key)
 }
 
 // AckedCopies returns the replicas that have acknowledged the key's hinted record, or none if there is no

@@ -197,12 +197,12 @@ func (c *comparison) findMismatch(id journal.Identity) error {
 // replica. Any other difference is left to the router, which reports it.
 func (s *Store) checkJournal(j *journal.Journal) error {
 	c := newComparison(s.files)
-	err := j.Load(func(key, value []byte) error {
+	err := j.Load(rows.Ungroup(func(key, value []byte) error {
 		if key[0] > rows.AppliedRows && !c.behind {
 			return errCompared
 		}
 		return c.addRow(key, value)
-	})
+	}))
 	if err != nil && !errors.Is(err, errCompared) {
 		return err
 	}

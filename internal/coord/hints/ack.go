@@ -130,6 +130,7 @@ func (c *Hints) AckPage(p kv.Partition, copy int, page []byte) {
 			if s.Record && len(kinds) == 1 {
 				kinds = append(kinds, rows.ValueRows)
 			}
+			c.leaveGroup(s)
 			c.remove(s)
 		}
 	}
@@ -177,6 +178,9 @@ func (c *Hints) dropDelivered(s *reqtable.Slot) {
 }
 
 func (c *Hints) deleteRows(s *reqtable.Slot) {
+	if c.leaveGroup(s) != nil {
+		return
+	}
 	c.Journal.Del(c.EntryKey(s))
 	if s.Record {
 		c.Journal.Del(c.ValueKey(s))

@@ -149,6 +149,7 @@ func (c *Collapser) canCollapse(e *reqtable.Slot, keeper reqtable.Copies) bool {
 // dropPartition removes all entries of a partition.
 func (c *Hints) dropPartition(p kv.Partition) {
 	for e := range c.Table.All(p) {
+		c.leaveGroup(e)
 		c.uncount(e)
 	}
 	c.Table.Drop(p)

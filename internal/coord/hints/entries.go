@@ -13,9 +13,19 @@ import (
 
 // putEntry writes a request table entry to the journal. Its value has a separate row.
 func (c *Hints) putEntry(s *reqtable.Slot) {
-	row := s.Head.Append(make([]byte, 0, kv.HeadSize+3)) // stays on the stack
-	row = append(row, byte(s.Owed), byte(s.Acked), status.BoolByte(s.Record))
-	c.Journal.Put(c.EntryKey(s), row)
+	if !c.separate(s) {
+		c.putEntryRow(s)
+	}
+}
+
+// putEntryRow is putEntry for an entry that is in no group row.
+func (c *Hints) putEntryRow(s *reqtable.Slot) {
+	var row [rows.EntrySize]byte
+	c.Journal.Put(c.EntryKey(s), appendEntry(row[:0], s))
+}
+
+func appendEntry(b []byte, s *reqtable.Slot) []byte {
+	return append(s.Head.Append(b), byte(s.Owed), byte(s.Acked), status.BoolByte(s.Record))
 }
 
 // EntryKey returns the journal key of an entry's row. It is valid until the next row key is built.
@@ -30,6 +40,7 @@ func (c *Hints) ValueKey(s *reqtable.Slot) []byte {
 
 // ReadValue requests an entry's value from the journal. The result's token carries from and gen.
 func (c *Hints) ReadValue(s *reqtable.Slot, from peers.From, gen uint32) {
+	c.separate(s)
 	c.Effects.JournalReads = append(c.Effects.JournalReads, step.JournalRead{
 		Token: uint64(gen)<<32 | uint64(uint32(from)), Key: c.Journal.BytesToJournal(c.ValueKey(s)),
 	})
@@ -41,7 +52,7 @@ func (c *Hints) ReadValue(s *reqtable.Slot, from peers.From, gen uint32) {
 // History.SettleRestored later derives which replicas hold the entry, and completes the counters that
 // depend on that.
 func (c *Hints) RestoreEntry(k, b []byte) bool {
-	if len(k) < 12 || len(b) != kv.HeadSize+3 {
+	if len(k) < 12 || len(b) != rows.EntrySize {
 		return false
 	}
 	db, hash, key := kv.DB(binary.BigEndian.Uint16(k[2:])), kv.Hash(binary.BigEndian.Uint64(k[4:])), k[12:]

@@ -16,7 +16,8 @@ import (
 // it (Owed) and those that have acknowledged it (Acked). An acknowledgement clears that replica's hint, and
 // the entry is removed with the last one.
 //
-// Each entry has a journal row, and a second one for the value while the budget allows.
+// Each entry has a journal row, and a second one for the value while the budget allows. The entries of a
+// commit group begin in one shared row (group_row.go).
 type Hints struct {
 	*step.Base
 	Journal *rows.Journal
@@ -29,6 +30,7 @@ type Hints struct {
 	Buffer     Buffer
 	Collapser  Collapser
 	LossRecord LossRecord
+	grouped    groupedHints
 
 	Flushes  []Flush // the latest flush of each database
 	FlushSeq uint64  // journal sequence at which all flushes are durable
@@ -124,7 +126,8 @@ func (c *Hints) insertHint(o *copies.Write, s *reqtable.Slot, owed reqtable.Copi
 	c.Buffer.Unreserve(o)
 	held := o.Synced
 	record := o.Head.Kind == kv.Live && (held == 0 || c.Counts.Used < c.Journal.Budget())
-	had := s != nil && s.Record // the journal has the older version's value
+	hadEntryRow := s != nil && c.leaveGroup(s) == nil
+	hadValueRow := hadEntryRow && s.Record
 	if s == nil {
 		s = &reqtable.Slot{Hash: o.Hash, DB: o.DB, Head: o.Head, Acked: held, Record: record}
 		c.Table.Insert(s, o.Key)
@@ -137,16 +140,29 @@ func (c *Hints) insertHint(o *copies.Write, s *reqtable.Slot, owed reqtable.Copi
 	c.Counts.Used += EntrySize(s, len(o.Key))
 	c.changeOwed(s, owed, o.InFlight)
 	c.Count(s, +1)
-	c.putEntry(s)
-	switch {
-	case s.Record:
-		c.Journal.PutValue(c.ValueKey(s), o.Value)
-	case had:
-		c.Journal.Del(c.ValueKey(s))
-	}
+	c.replaceRows(o, s, hadEntryRow, hadValueRow)
 	c.emitHintEvents(s, 0)
 	if owed&^o.InFlight != 0 {
 		c.Partitions.Invalidate(o.Partition())
+	}
+}
+
+// replaceRows writes the entry for o's record to the journal, in place of the rows of the key's older entry.
+func (c *Hints) replaceRows(o *copies.Write, s *reqtable.Slot, hadEntryRow, hadValueRow bool) {
+	joins := c.mayJoinGroup(o)
+	if joins {
+		c.joinGroup(o, s)
+	} else {
+		c.putEntryRow(s)
+	}
+	if joins && hadEntryRow {
+		c.Journal.Del(c.EntryKey(s))
+	}
+	switch {
+	case s.Record && !joins:
+		c.Journal.PutValue(c.ValueKey(s), o.Value)
+	case hadValueRow:
+		c.Journal.Del(c.ValueKey(s))
 	}
 }
 

@@ -72,6 +72,7 @@ func (c *Rounds) stageWrite(o *Op, g *commitGroup, v kv.Version) {
 		if w.DB, w.Hash, w.Key = o.DB, o.Hash, append(w.Key[:0], o.Key...); o.Read() {
 			w.Responses = o.Responses
 		}
+		w.InCommitGroup = true
 		w.holdGroup(g)
 		w.older, s.writes[w.Hash], g.writes = s.writes[w.Hash], w, append(g.writes, w)
 		s.Pending++
@@ -213,6 +214,7 @@ func (c *Rounds) passOnAcks(w *Op) {
 // endPending removes a pending write, and resumes the operation that has waited for that.
 func (c *Rounds) endPending(w *Op) {
 	s := &c.Work.Commits
+	c.Hints.SeparateHint(&w.Write)
 	s.Pending, s.bytes = s.Pending-1, s.bytes-int64(len(w.Value))
 	switch newer := s.writes[w.Hash]; {
 	case newer != w:

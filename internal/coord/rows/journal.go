@@ -21,6 +21,7 @@ type Journal struct {
 	emitted   bool   // the current step has operations
 	Durable   Meta   // the latest meta row that is on disk
 	deferred  deferred
+	groups    groupRows
 
 	submitted    uint64 // the latest Effects.JournalSeq
 	waitingSince int64  // the latest sync, or the first submission after it, in monotonic milliseconds
@@ -51,7 +52,9 @@ type Meta struct {
 }
 
 // Put writes a row whose value is the concatenation of parts. It copies the key and the parts.
-func (c *Journal) Put(key []byte, parts ...[]byte) {
+func (c *Journal) Put(key []byte, parts ...[]byte) { c.emit(c.makePut(key, parts...)) }
+
+func (c *Journal) makePut(key []byte, parts ...[]byte) step.JournalOp {
 	e := c.Effects
 	op := step.JournalOp{Key: c.BytesToJournal(key)}
 	op.Value.From = uint32(len(e.JournalBytes))
@@ -59,7 +62,7 @@ func (c *Journal) Put(key []byte, parts ...[]byte) {
 		e.JournalBytes = append(step.Grow(e.JournalBytes, len(p)), p...)
 	}
 	op.Value.To = uint32(len(e.JournalBytes))
-	c.emit(op)
+	return op
 }
 
 // PutValue writes the row that holds a record's value. A large value is not copied, and must not be
@@ -73,8 +76,10 @@ func (c *Journal) PutValue(key, val []byte) {
 }
 
 // Del deletes a row.
-func (c *Journal) Del(key []byte) {
-	c.emit(step.JournalOp{Delete: true, Key: c.BytesToJournal(key)})
+func (c *Journal) Del(key []byte) { c.emit(c.makeDelete(key)) }
+
+func (c *Journal) makeDelete(key []byte) step.JournalOp {
+	return step.JournalOp{Delete: true, Key: c.BytesToJournal(key)}
 }
 
 // emit adds an operation to the step's effects. After a journal failure it only advances Seq, to a sequence
@@ -90,15 +95,21 @@ func (c *Journal) emit(op step.JournalOp) {
 		return
 	}
 	c.emitDeferred()
+	c.write(op)
+}
+
+// write adds an operation that has its sequence to the step's effects.
+func (c *Journal) write(op step.JournalOp) {
 	c.Effects.Journal = append(step.Grow(c.Effects.Journal, 1), op)
 	c.emitted = true
 }
 
-// EndStep sets Effects.JournalSeq if the step has operations.
+// EndStep writes the changed group rows and sets Effects.JournalSeq, if the step has operations.
 func (c *Journal) EndStep() {
 	if !c.emitted {
 		return
 	}
+	c.writeGroups()
 	if c.submitted <= c.Synced {
 		c.waitingSince = c.Time.MonoMillis
 	}

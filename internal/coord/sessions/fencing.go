@@ -196,6 +196,7 @@ func (c *Fencing) ApplyStoredFence() {
 // Abandon fails all waiting clients, drops all work in progress and closes all server connections. Writes
 // in progress are left as after a crash: some replicas may have them.
 func (c *Fencing) Abandon() {
+	c.Hints.SeparateAll()
 	c.Work.Abandon(fault.NotServing)
 	c.Admission.abandon()
 	c.Hints.Abandon()

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"bytes"
 	"encoding/binary"
 	"hash/crc32"
 	"math"
@@ -11,10 +12,15 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// hintFilter is a Bloom filter of the hint rows in Pebble. The deletion of any other hint needs no tombstone.
-// It has one block for each kind of row and partition, so a short scan rebuilds a block. The zero value
-// excludes no key.
-type hintFilter [2][kv.Partitions]filterBlock
+// hintFilter tells which hint rows and group rows Pebble may have. The deletion of any other needs no tombstone.
+// The zero value excludes no key.
+type hintFilter struct {
+	// A Bloom filter of the hint rows. It has one block for each kind of row and partition, so a short scan
+	// rebuilds a block.
+	blocks [2][kv.Partitions]filterBlock
+	// Pebble has no group row above this key, unless it is empty. The keys of new group rows ascend.
+	lastGroup []byte
+}
 
 type filterBlock struct {
 	absent uint64 // the bits that no stored key hashes to
@@ -38,18 +44,26 @@ func isHint(key []byte) bool {
 		(key[1] == rows.EntryRows || key[1] == rows.ValueRows) && binary.BigEndian.Uint16(key[2:]) < kv.Partitions
 }
 
+// The range of the group rows.
+var groupsFrom, groupsTo = []byte{corePrefix, rows.GroupRows}, []byte{corePrefix, rows.GroupRows + 1}
+
+func isGroupRow(key []byte) bool { return bytes.HasPrefix(key, groupsFrom) }
+
 func hashToBit(key []byte) uint64 { return 1 << (crc32.Checksum(key, castagnoli) % 64) }
 
 func (f *hintFilter) findBlock(key []byte) *filterBlock {
 	partition := binary.BigEndian.Uint16(key[2:])
 	if key[1] == rows.EntryRows {
-		return &f[0][partition]
+		return &f.blocks[0][partition]
 	}
-	return &f[1][partition]
+	return &f.blocks[1][partition]
 }
 
 // mayContain reports whether Pebble may have the row.
 func (f *hintFilter) mayContain(key []byte) bool {
+	if isGroupRow(key) {
+		return len(f.lastGroup) == 0 || bytes.Compare(key, f.lastGroup) <= 0
+	}
 	return !isHint(key) || f.findBlock(key).absent&hashToBit(key) == 0
 }
 
@@ -60,22 +74,45 @@ func (f *hintFilter) addBatch(batch *pebble.Batch) {
 		if !ok {
 			return
 		}
-		if kind == pebble.InternalKeyKindSet && isHint(key) {
+		switch {
+		case kind != pebble.InternalKeyKindSet:
+		case isHint(key):
 			f.findBlock(key).absent &^= hashToBit(key)
+		case isGroupRow(key) && !f.mayContain(key):
+			f.lastGroup = append(f.lastGroup[:0], key...)
 		}
 	}
 }
 
 // recheckKey is mayContain for a key that is probably a false positive. It sometimes rebuilds the key's block.
 func (f *hintFilter) recheckKey(db *pebble.DB, key []byte) bool {
+	if isGroupRow(key) && len(f.lastGroup) == 0 {
+		f.lastGroup = findLastGroup(db)
+	}
 	if !isHint(key) {
-		return true
+		return f.mayContain(key)
 	}
 	block := f.findBlock(key)
 	if block.skips--; block.skips < 0 {
 		*block = filterBlock{block.absent | scanAbsentBits(db, key[:hintPrefixBytes]), rechecksPerScan}
 	}
 	return f.mayContain(key)
+}
+
+// findLastGroup returns a value for hintFilter.lastGroup, or nil after an error.
+func findLastGroup(db *pebble.DB) []byte {
+	it, err := db.NewIter(&pebble.IterOptions{LowerBound: groupsFrom, UpperBound: groupsTo})
+	if err != nil {
+		return nil
+	}
+	defer it.Close()
+	switch {
+	case it.Last():
+		return bytes.Clone(it.Key())
+	case it.Error() != nil:
+		return nil
+	}
+	return bytes.Clone(groupsFrom)
 }
 
 // scanAbsentBits returns the bits that no key with the prefix hashes to, or 0 if the scan is incomplete.

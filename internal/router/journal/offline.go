@@ -51,7 +51,7 @@ func withOffline(dir string, readOnly bool, use func(*Journal) error) error {
 	})
 }
 
-// Inspect verifies a journal without changing it, and passes the core's rows to row, as Load does.
+// Inspect verifies a journal without changing it, and passes the core's rows to row, as rows.Ungroup does.
 func Inspect(dir string, row func(key, value []byte) error) (id Identity, err error) {
 	err = diskformat.Router.Check(hostfs.FS, dir)
 	if errors.Is(err, diskformat.ErrDamaged) {
@@ -76,7 +76,7 @@ func Inspect(dir string, row func(key, value []byte) error) (id Identity, err er
 		if err != nil {
 			return err
 		}
-		return j.Load(row)
+		return j.Load(rows.Ungroup(row))
 	})
 	return id, wrapDamage(dir, err)
 }
@@ -88,6 +88,7 @@ func DropHints(dir string) error {
 		for _, kind := range []byte{rows.EntryRows, rows.ValueRows} {
 			_ = b.DeleteRange([]byte{corePrefix, kind}, append([]byte{corePrefix, kind}, rows.FirstOf(kv.Partitions)...), nil)
 		}
+		_ = b.DeleteRange(groupsFrom, groupsTo, nil)
 		return b.Commit(pebble.Sync)
 	})
 }

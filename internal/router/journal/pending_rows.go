@@ -33,14 +33,14 @@ type pendingRows struct {
 // pendingOverhead is about the memory of one row in the map, or of one log entry beside its data.
 const pendingOverhead = 96
 
-// isDeferrable reports whether a valid step changes only single hints and the servers' apply sequences.
+// isDeferrable reports whether a valid step changes only single hints, group rows and the servers' apply sequences.
 func isDeferrable(step []byte) bool {
 	for r := batchrepr.Read(step); len(r) > 0; {
 		kind, key, _, ok, _ := r.Next()
 		if !ok || kind != pebble.InternalKeyKindSet && kind != pebble.InternalKeyKindDelete {
 			return false
 		}
-		if !isHint(key) && !bytes.HasPrefix(key, []byte{corePrefix, rows.AppliedRows}) {
+		if !isHint(key) && !isGroupRow(key) && !bytes.HasPrefix(key, []byte{corePrefix, rows.AppliedRows}) {
 			return false
 		}
 	}

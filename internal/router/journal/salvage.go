@@ -94,6 +94,9 @@ func (j *Journal) scavenge(dir string, geometry placement.Geometry) error {
 		}
 		return b.Commit(pebble.NoSync)
 	})
+	if err == nil {
+		err = j.separateGroups()
+	}
 	if err != nil {
 		return err
 	}
@@ -120,6 +123,19 @@ func (j *Journal) scavenge(dir string, geometry placement.Geometry) error {
 		return errors.Join(err, b.Close())
 	}
 	return b.Commit(pebble.Sync)
+}
+
+// separateGroups gives the hints in group rows their own rows.
+func (j *Journal) separateGroups() error {
+	separate := rows.Ungroup(func(key, value []byte) error {
+		return j.db.Set(append([]byte{corePrefix}, key...), value, pebble.NoSync)
+	})
+	return j.Load(func(key, value []byte) error {
+		if key[0] != rows.GroupRows {
+			return nil
+		}
+		return separate(key, value)
+	})
 }
 
 // latestRows finds the latest settings and code among operations that come in any order.

@@ -50,7 +50,9 @@ func (x *feedWorld) AppendRequest(_ *Router, batch []step.Input) []step.Input { 
 
 func (x *feedWorld) OnEffects(_ *Router, e *step.Effects) {
 	for _, op := range e.Journal {
-		x.written[rows.ReadRow(e.JournalBytes[op.Key.From:op.Key.To], nil).Partition%kv.Partitions] = true
+		for _, row := range rows.ReadRows(e.JournalBytes[op.Key.From:op.Key.To], e.JournalBytes[op.Value.From:op.Value.To]) {
+			x.written[row.Partition%kv.Partitions] = true
+		}
 	}
 	for _, r := range e.Replies {
 		if b := e.Bytes[r.Bytes.From:r.Bytes.To]; r.Conn == FeedConn {

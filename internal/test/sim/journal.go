@@ -21,7 +21,10 @@ func (r *Router) queueJournalStep() {
 			Value: append(bytes.Clone(e.JournalBytes[op.Value.From:op.Value.To]), op.Shared...),
 		})
 		step.Seq = e.JournalSeq
-		put := &step.Ops[len(step.Ops)-1]
+	}
+	step.Ungrouped = r.groups.Ungroup(step.Ops)
+	for i := range step.Ungrouped {
+		put := &step.Ungrouped[i]
 		if r.w.observeJournalOp(put); !r.w.Quiet {
 			r.w.traceJournalOp(put)
 		}

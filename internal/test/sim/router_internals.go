@@ -139,7 +139,7 @@ func (r *Router) Apart() int64 { return r.stored().WallOffset() }
 func (r *Router) Debts() (left []string) {
 	for _, key := range r.volume.Keys() {
 		switch rows.ReadRow([]byte(key), nil).Kind {
-		case rows.RowHint, rows.RowRecord, rows.RowDirty, rows.RowSuspect:
+		case rows.RowHint, rows.RowRecord, rows.RowGroup, rows.RowDirty, rows.RowSuspect:
 			left = append(left, key)
 		}
 	}

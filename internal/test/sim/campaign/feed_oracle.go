@@ -128,8 +128,11 @@ func (o *feedOracle) observeStep(rt *sim.Router, e *step.Effects) {
 		now.Settled, now.Synced = core.Settled, core.Synced
 	}
 	for _, op := range e.Journal {
-		if !op.Delete {
-			o.observeRow(core, e.JournalSeq, rows.ReadRow(e.JournalBytes[op.Key.From:op.Key.To], e.JournalBytes[op.Value.From:op.Value.To]))
+		if op.Delete {
+			continue
+		}
+		for _, row := range rows.ReadRows(e.JournalBytes[op.Key.From:op.Key.To], e.JournalBytes[op.Value.From:op.Value.To]) {
+			o.observeRow(core, e.JournalSeq, row)
 		}
 	}
 	*core = now

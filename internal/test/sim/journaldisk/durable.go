@@ -238,5 +238,5 @@ func (v *durable) CorruptRow(key string) {
 	if v.journal == nil || v.failed {
 		return
 	}
-	v.Commit([]Step{{Ops: []Op{{Key: key, Value: flipBit(v.model.rows[key])}}, Reads: []Read{{Token: marker, Key: key}}}})
+	v.Commit([]Step{{Ops: []Op{v.model.corrupt(key)}, Reads: []Read{{Token: marker, Key: key}}}})
 }

@@ -10,6 +10,8 @@ import (
 type model struct {
 	rows  map[string][]byte
 	epoch uint64
+
+	ungrouped map[string][]byte // see ungroup; nil after a change to a group row
 }
 
 // NewModel returns an empty volume of the in-memory model.
@@ -52,6 +54,9 @@ func (m *model) Fail(steps []Step) { m.Commit(steps) }
 // applyStep makes a step durable.
 func (m *model) applyStep(s *Step) {
 	for i := range s.Ops {
+		if isGroupRow(s.Ops[i].Key) {
+			m.ungrouped = nil
+		}
 		switch op := &s.Ops[i]; {
 		case op.End != "":
 			maps.DeleteFunc(m.rows, func(k string, _ []byte) bool { return k >= op.Key && k < op.End })
@@ -65,18 +70,24 @@ func (m *model) applyStep(s *Step) {
 
 func (m *model) Snapshot() Volume { return m.clone() }
 
-func (m *model) clone() *model { return &model{maps.Clone(m.rows), m.epoch} }
+func (m *model) clone() *model { return &model{rows: maps.Clone(m.rows), epoch: m.epoch} }
 
 func (m *model) Empty() Volume { return NewModel() }
 
 func (m *model) Keys() []string { return slices.Sorted(maps.Keys(m.rows)) }
 
 func (m *model) Row(key string) ([]byte, bool) {
-	v, ok := m.rows[key]
+	if v, ok := m.rows[key]; ok {
+		return v, true
+	}
+	if m.ungrouped == nil {
+		m.ungrouped = ungroup(m.rows)
+	}
+	v, ok := m.ungrouped[key]
 	return v, ok
 }
 
-func (m *model) CorruptRow(key string) { m.rows[key] = flipBit(m.rows[key]) }
+func (m *model) CorruptRow(key string) { m.applyStep(&Step{Ops: []Op{m.corrupt(key)}}) }
 
 // flipBit returns a copy of a value with one bit flipped.
 func flipBit(v []byte) []byte {

@@ -26,9 +26,9 @@ type Volume interface {
 	Empty() Volume
 	// Keys returns the sorted keys of the durable rows.
 	Keys() []string
-	// Row returns a durable row.
+	// Row returns a durable row, or the part of a group row that stands for it.
 	Row(key string) ([]byte, bool)
-	// CorruptRow flips a bit of a row.
+	// CorruptRow flips a bit of what Row returns.
 	CorruptRow(key string)
 }
 
@@ -37,13 +37,15 @@ type Step struct {
 	Seq   uint64 // sequence number of its last operation
 	Ops   []Op   // empty in a read-only step
 	Reads []Read // they see this step's operations, and none of later steps
+
+	Ungrouped []Op // see Groups.Ungroup
 }
 
 // Changes reports whether the step changes a row, of any kind, whose key ends with the given suffix after
 // the kind's prefix byte.
 func (s *Step) Changes(suffix string) bool {
-	for i := range s.Ops {
-		op := &s.Ops[i]
+	for i := range s.Ungrouped {
+		op := &s.Ungrouped[i]
 		if strings.HasSuffix(op.Key, suffix) {
 			return true
 		}

@@ -122,6 +122,9 @@ func (c *Core) HasHint(db kv.DB, key []byte) bool {
 	return c.hints.Table.Find(db, kv.HashKey(db, key), key, new(reqtable.Slot)) != nil
 }
 
+// GroupedHints returns the number of hints in group rows. It is for tests.
+func (c *Core) GroupedHints() int { return c.hints.CountGrouped() }
+
 // DefersHintRemoval reports whether the removal of the key's hint has yet to be given to the journal. It is
 // for tests.
 func (c *Core) DefersHintRemoval(db kv.DB, key []byte) bool {

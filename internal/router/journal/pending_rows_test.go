@@ -39,6 +39,8 @@ func makeHintKey(n int) string {
 	return fmt.Sprintf("%c\x00%c%d", []byte{rows.EntryRows, rows.ValueRows}[n%2], n/2%2, n)
 }
 
+func makeGroupKey(n int) string { return fmt.Sprintf("%c%05d", rows.GroupRows, n) }
+
 func prefixKey(key string) []byte { return append([]byte{corePrefix}, key...) }
 
 func (r *hintRun) setRow(key, value string) {
@@ -82,7 +84,11 @@ func installSnapshot(t *testing.T, from, to *hintRun) {
 
 func (r *hintRun) changeRandomRows(random *rand.Rand) {
 	for range 1 + random.IntN(4) {
-		switch key, n := makeHintKey(random.IntN(12)), random.IntN(50); {
+		key := makeHintKey(random.IntN(12))
+		if random.IntN(3) == 0 {
+			key = makeGroupKey(int(r.index)/8 + random.IntN(4))
+		}
+		switch n := random.IntN(50); {
 		case n == 0:
 			end := key[:3] + "a"
 			maps.DeleteFunc(r.rows, func(k, _ string) bool { return key <= k && k < end })
@@ -185,6 +191,26 @@ func TestSnapshotOfPendingRows(t *testing.T) {
 	to.deleteRow(makeHintKey(1))
 	to.commitBatch(0)
 	checkRows(t, to.j, nil)
+}
+
+// A group row that is deleted in memory causes no write to Pebble, also after an earlier one has reached it.
+func TestGroupRowsStayInMemory(t *testing.T) {
+	r := newHintRun(t, vfs.NewMem())
+	r.setRow(makeGroupKey(1), "stored")
+	r.commitBatch(0)
+	checkRows(t, r.j, r.rows)
+	for n := 2; n < 10; n++ {
+		r.setRow(makeGroupKey(n), "hints")
+		r.commitBatch(0)
+		r.deleteRow(makeGroupKey(n))
+		r.commitBatch(0)
+	}
+	if p := &r.j.pending; len(p.rows) > 0 || p.bytes == 0 {
+		t.Errorf("%d rows and %d bytes are pending", len(p.rows), p.bytes)
+	}
+	r.deleteRow(makeGroupKey(1))
+	r.commitBatch(0)
+	checkRows(t, r.j, nil)
 }
 
 // While a server is down, hints move to Pebble. After the backlog has drained, they stay in memory again.

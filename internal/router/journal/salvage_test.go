@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/distributedstorage/ds/internal/coord/rows"
+	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/test/require"
@@ -105,6 +106,53 @@ func TestSalvageKeepsCommitsAfterTheDamage(t *testing.T) {
 		require.Equal(t, bytes.Contains(all, fmt.Appendf(nil, "value %d.", i)), i > 29)
 		require.Equal(t, bytes.Contains(all, fmt.Appendf(nil, "job %d.", i)), i > 29)
 	}
+}
+
+// writeGroupRows returns a closed journal with 20 group rows in a WAL. Each has two hints, and one has ended.
+func writeGroupRows(t *testing.T) string {
+	dir := t.TempDir()
+	core := rows.Journal{Base: &step.Base{}}
+	require.NoError(t, withOffline(dir, false, func(j *Journal) error {
+		_, err := makeIdentity(j.db, dir, placement.Geometry{})
+		for i := 0; i < 20 && err == nil; i++ {
+			core.Effects = &step.Effects{}
+			add := func(name string) rows.Member {
+				value := fmt.Appendf(nil, "%s %d.%2000d", name, i, i)
+				head := kv.Head{Version: kv.Version{Seq: 1}, Kind: kv.Live, Checksum: kv.Checksum(kv.Live, 0, value)}
+				return core.AddMember(0, fmt.Append(nil, name, i), append(head.Append(nil), 1, 0, 1), value)
+			}
+			core.EndMember(add("ended"), 0)
+			add("value")
+			core.EndStep()
+			err = (&largeStep{core.Effects.Journal, core.Effects.JournalBytes}).toBatch(j.db).Commit(pebble.Sync)
+		}
+		return err
+	}))
+	return dir
+}
+
+func TestSalvageKeepsGroupRowsAfterTheDamage(t *testing.T) {
+	dir := copyAndDamage(t, writeGroupRows(t), "*.log", func(b []byte) []byte {
+		return bytes.Replace(b, []byte("value 2."), []byte("damaged."), 1)
+	})
+	all := salvageRows(t, dir, false)
+	require.Equal(t, bytes.Contains(all, []byte("ended")), false)
+	for i := range 20 {
+		require.Equal(t, bytes.Contains(all, fmt.Appendf(nil, "value %d.", i)), i > 2)
+	}
+}
+
+func TestOfflineToolsSeeTheHintsOfGroupRows(t *testing.T) {
+	dir := writeGroupRows(t)
+	countKinds := func() map[byte]int {
+		kinds := map[byte]int{}
+		_, err := Inspect(dir, func(key, _ []byte) error { kinds[key[0]]++; return nil })
+		require.NoError(t, err)
+		return kinds
+	}
+	require.Equal(t, fmt.Sprint(countKinds()), fmt.Sprint(map[byte]int{rows.EntryRows: 20, rows.ValueRows: 20}))
+	require.NoError(t, DropHints(dir))
+	require.Equal(t, len(countKinds()), 0)
 }
 
 // TestSalvageKeepsALargeCommit has a batch that Pebble does not copy to a memtable.

@@ -23,6 +23,7 @@ func (r *Router) queueJournalStep() {
 		step.Seq = e.JournalSeq
 	}
 	step.Ungrouped = r.groups.Ungroup(step.Ops)
+	r.checkGroupRows(&step)
 	for i := range step.Ungrouped {
 		put := &step.Ungrouped[i]
 		if r.w.observeJournalOp(put); !r.w.Quiet {

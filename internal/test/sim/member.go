@@ -252,7 +252,7 @@ func (m *member) startCore(epoch uint64) {
 	cfg.ServersOnJournalDisk = 0
 	cfg.Epoch, cfg.FreshJournalID = epoch, kv.ID{0x1f, byte(w.starts)}
 	w.As(r, func() {
-		r.core, r.groups = coord.New(cfg), journaldisk.Groups{}
+		r.core, r.groups = coord.New(cfg), groupRows{}
 		must(m.rows.Load(r.core.Restore))
 		r.effects.Reset()
 		r.stepped = w.now.Mono / 1e6

@@ -21,7 +21,7 @@ type Router struct {
 	stepped     int64       // monotonic milliseconds of its latest step
 	effects     step.Effects
 	volume      journaldisk.Volume
-	groups      journaldisk.Groups   // the core's group rows
+	groups      groupRows
 	steps       []journaldisk.Step   // queued for the journal, and not yet synced
 	answers     []journaldisk.Answer // results of journal reads, not yet given to the core
 	// steps with an unknown outcome: in flight when the journal failed, or proposed to raft
@@ -54,7 +54,7 @@ func (r *Router) Start() error {
 	cfg.Epoch = epoch
 	cfg.Cluster[1], cfg.Journal[1] = r.volumeNumber, r.volumeNumber
 	cfg.FreshJournalID = kv.ID{0x1f, r.volumeNumber, byte(epoch), byte(r.w.starts)}
-	r.core, r.groups = coord.New(cfg), journaldisk.Groups{}
+	r.core, r.groups = coord.New(cfg), groupRows{}
 	if err := r.volume.Load(r.core.Restore); err != nil {
 		return err
 	}

@@ -198,7 +198,7 @@ func TestRepliesMatchASerialOrder(t *testing.T) {
 	const trialsPerWorld = 25
 	var sent sentInputs
 	var waits memoryWaits
-	skippedWorlds, abandonedCalls := 0, 0
+	skippedWorlds, abandonedCalls, raisedWithHints := 0, 0, false
 	for _, mix := range serialMixes {
 		skippedWorlds += mix.worlds * *serialFactor
 		t.Run(mix.name, func(t *testing.T) {
@@ -214,6 +214,7 @@ func TestRepliesMatchASerialOrder(t *testing.T) {
 						waits.record(w.Router.Vitals().LongRuns)
 					}
 					abandonedCalls += w.abandonedCalls
+					raisedWithHints = raisedWithHints || w.raisedWithHints
 				})
 				if !passed {
 					failures++
@@ -226,6 +227,9 @@ func TestRepliesMatchASerialOrder(t *testing.T) {
 		waits.requireAll(t)
 		if abandonedCalls == 0 {
 			t.Error("no hang-up has dropped a call")
+		}
+		if !raisedWithHints {
+			t.Error("no store has raised its format level while a key had a hint")
 		}
 	}
 }

@@ -142,6 +142,8 @@ const (
 	statePagedDocument
 	statePagedString
 	stateLevelRaised
+	stateGroupRowMarked
+	stateGroupRowAfterRaise
 	stateStreamed
 	stateHistoryCut
 	stateScriptKilled
@@ -308,6 +310,8 @@ var StateNames = [states]string{
 	stateLargeRoot:             "a server got a collection's record that is a large value",
 	statePagedDocument:         "a server got a paged JSON document",
 	statePagedString:           "a server got a paged string",
+	stateGroupRowMarked:        "a group row outlived some of its hints",
+	stateGroupRowAfterRaise:    "a store that began with separate rows wrote a group row",
 	stateLevelRaised:           "an operator raised the format level",
 	stateStreamed:              "a collection reply was streamed from a snapshot",
 	statePageLost:              "a command needed a page that a fault had destroyed",

@@ -47,10 +47,12 @@ func hasEdits(seed uint64) bool {
 // other runs no string is paged.
 func (p *Params) drawEdits() {
 	p.Edits, p.Config.Trees.FlatBytes = hasEdits(p.Seed), 0
+	rng := p.stream(0xed18)
 	if p.Edits {
-		rng := p.stream(0xed18)
-		p.Config.Trees.FlatBytes, p.LowLevel = pick(rng, 1, 8, 40, 150), rng.IntN(lowLevelOneIn) == 0
+		p.Config.Trees.FlatBytes = pick(rng, 1, 8, 40, 150)
 	}
+	mayBeginLow := p.Edits || hasCollections(p.Seed) && !hasStandby(p.Seed)
+	p.LowLevel = mayBeginLow && rng.IntN(lowLevelOneIn) == 0
 }
 
 // appendCommand returns the command that extends a register. The checks of registers identify each value by

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -13,11 +14,12 @@ import (
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
-// Some runs with edits begin with a router of an earlier release, and so at a low format level. During the
-// faults that router is upgraded, at once or release by release, and an operator tries to raise the level.
+// Some runs with collections begin with a router of an earlier release, and so at a low format level, which has
+// neither documents nor group rows. During the faults that router is upgraded, at once or release by release,
+// and an operator tries to raise the level.
 
 const (
-	// One run with edits in lowLevelOneIn begins at a low level.
+	// One of those runs in lowLevelOneIn begins at a low level.
 	lowLevelOneIn = 3
 	// In such a run, one step in raiseOneIn is followed by an attempt to raise the level.
 	raiseOneIn = 12
@@ -70,6 +72,20 @@ func (f *formatOperator) handleReply(rp *step.Reply, body []byte) {
 	f.cover(stateLevelRaised)
 	f.raisedAt = min(f.raisedAt, f.clock)
 	f.isDone = f.isDone || format.Level == kv.NewestLevel
+}
+
+// coverRows counts the kinds of rows in which a step writes the hints of commit groups.
+func (f *formatOperator) coverRows(e *step.Effects) {
+	for _, op := range e.Journal {
+		key := e.JournalBytes[op.Key.From:op.Key.To]
+		switch {
+		case op.Delete:
+		case key[0] == rows.RowGroup && len(rows.ReadRows(key, e.JournalBytes[op.Value.From:op.Value.To])) == 0:
+			f.cover(stateGroupRowMarked)
+		case key[0] == rows.RowGroup && f.p.LowLevel:
+			f.cover(stateGroupRowAfterRaise)
+		}
+	}
 }
 
 // checkWrite checks that every router can read a record that a server gets.

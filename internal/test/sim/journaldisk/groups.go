@@ -2,6 +2,8 @@ package journaldisk
 
 import (
 	"bytes"
+	"fmt"
+	"iter"
 	"maps"
 	"slices"
 
@@ -24,6 +26,10 @@ func ungroup(all map[string][]byte) map[string][]byte {
 	slices.Sort(keys)
 	separate := map[string][]byte{}
 	visit := rows.Ungroup(func(key, value []byte) error {
+		_, hasOwnRow := all[string(key)]
+		if _, seen := separate[string(key)]; seen || hasOwnRow {
+			return fmt.Errorf("journaldisk: two rows have the hint %q", key)
+		}
 		separate[string(key)] = value
 		return nil
 	})
@@ -70,6 +76,17 @@ func (g *Groups) Ungroup(ops []Op) []Op {
 	}
 	g.separate = after
 	return result
+}
+
+// Hints iterates over the hints that the group rows have, in any order.
+func (g *Groups) Hints() iter.Seq[rows.Row] {
+	return func(yield func(rows.Row) bool) {
+		for key, value := range g.separate {
+			if key[0] == rows.RowHint && !yield(rows.ReadRow([]byte(key), value)) {
+				return
+			}
+		}
+	}
 }
 
 // corrupt returns the operation that flips a bit of a row, or of the part of a group row that stands for it.

@@ -1,0 +1,43 @@
+package sim
+
+import (
+	"fmt"
+
+	"github.com/distributedstorage/ds/internal/coord/rows"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/test/sim/journaldisk"
+)
+
+// groupRows follows what one core has written.
+type groupRows struct {
+	journaldisk.Groups
+	hasLevel bool // it has written the row of the format level that allows group rows
+}
+
+// checkGroupRows checks the step that the core has just taken, if that changes a group row. Releases that can't
+// read such a row must refuse the journal, and the rows must have exactly the hints that the core believes them
+// to have.
+func (r *Router) checkGroupRows(s *journaldisk.Step) {
+	levelKey := string(rows.LevelKey(kv.LevelSites))
+	changesGroup := false
+	for i := range s.Ops {
+		r.groups.hasLevel = r.groups.hasLevel || s.Ops[i].Key == levelKey
+		changesGroup = changesGroup || s.Ops[i].Key[0] == rows.GroupRows
+	}
+	if !changesGroup {
+		return
+	}
+	if _, stored := r.volume.Row(levelKey); !stored && !r.groups.hasLevel {
+		panic("sim: the journal gets a group row below its format level")
+	}
+	inRows := 0
+	for hint := range r.groups.Hints() {
+		inRows++
+		if !r.core.HasHint(hint.DB, hint.Key) {
+			panic(fmt.Sprintf("sim: a group row keeps the hint for %q, which has ended", hint.Key))
+		}
+	}
+	if grouped := r.core.GroupedHints(); inRows != grouped {
+		panic(fmt.Sprintf("sim: the group rows have %d hints, and the core counts %d", inRows, grouped))
+	}
+}

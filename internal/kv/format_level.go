@@ -7,13 +7,13 @@ type FormatLevel uint8
 //
 // A release freezes its levels: 0.5.0 runs every store of level 2, so that level gains no type, record or
 // journal row. What is new belongs to level 3, which release 0.6.0 freezes. Until then, each change that
-// adds a row or a record raises its disk format (internal/sys/diskformat) or the link protocol, so that no
-// build accepts data that it does not know.
+// adds a row or a record raises its disk format (internal/sys/diskformat) or the link protocol, or uses a new
+// kind of row, so that no build accepts data that it does not know.
 const (
 	LevelStrings     FormatLevel = iota
 	LevelCollections             // collections, their pages, and SWAPDB
 	LevelDocuments               // JSON documents and paged strings
-	LevelSites                   // the roles of a standby and of a demoted store
+	LevelSites                   // the roles of a standby and of a demoted store; the journal's group rows
 
 	NewestLevel = LevelSites
 )

@@ -18,7 +18,7 @@ const daprWarning = "Dapr uses JSON from level 2 on, and then no longer reads th
 
 // Help implements kong.HelpProvider.
 func (c *upgradeFormatCmd) Help() string {
-	return "Level 2 adds JSON documents, and edits large strings in place. Level 3 adds standby sites. " +
+	return "Level 2 adds JSON documents, and edits large strings in place. Level 3 adds standby sites, and makes transactions faster. " +
 		"The level rises as far as the releases of all servers and routers allow. " +
 		"There is no way back: earlier releases then refuse the data.\n\n" + daprWarning
 }

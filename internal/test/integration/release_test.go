@@ -103,7 +103,8 @@ func TestNamesOfTheLastRelease(t *testing.T) {
 		checkNoneRemoved(t, regexp.MustCompile(`--[a-z][a-z-]*`), help(t, was), help(t, is))
 	}
 	guide := string(require.ReadFile(t, "../../../CONTRIBUTING.md")) // it has the variables of the tests
-	checkNoneRemoved(t, regexp.MustCompile(`\b(ds|DS)_\w+`), manual(t, release), manual(t, "../../..")+guide)
+	metrics := string(require.ReadFile(t, "../../ops/metrics.md"))
+	checkNoneRemoved(t, regexp.MustCompile(`\b(ds|DS)_\w+`), manual(t, release), manual(t, "../../..")+guide+metrics)
 }
 
 func checkNoneRemoved(t *testing.T, names *regexp.Regexp, was, is string) {

@@ -77,6 +77,8 @@ router:
   # An upgrade cannot change the storage. className "" is the default class, and "-" selects volumes without one.
   storage: {size: 10Gi, className: ""}
   podAnnotations: {}
+  # In a service mesh, a sidecar can keep a hook from ending and an init container from reaching the API server. Turn
+  # injection off for router, server and jobs: with Istio, add sidecar.istio.io/inject: "false" to their podLabels.
   podLabels: {}
   # For files that settings name, such as users-file.
   extraVolumes: []

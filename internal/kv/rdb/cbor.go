@@ -8,7 +8,8 @@ import (
 )
 
 // This file converts CBOR (RFC 8949) with typed arrays (RFC 8746) to JSON text, in one pass. It accepts only
-// what a JSON value can become. docs/dependencies.md says why it uses no library.
+// what a JSON value can become. It uses no library: github.com/fxamacker/cbor/v2 has no token reader. That decodes an
+// object into a Go map, which loses the order of the members, and leaves typed arrays to its caller.
 
 // The major types of CBOR.
 const (

@@ -126,6 +126,19 @@ func TestSavingIsLinear(t *testing.T) {
 	}
 }
 
+// ACL SAVE loads the file that it writes, so the cost of a rule must not grow with the commands that it covers.
+func TestCategoryCostsNoMoreThanOneCommand(t *testing.T) {
+	countAllocations := func(rule string) float64 {
+		return testing.AllocsPerRun(10, func() { require.NoError(t, New("").Load("users.acl", "user app on "+rule)) })
+	}
+	one := countAllocations("+get")
+	for _, rule := range []string{"+@all", "+@read"} {
+		if got := countAllocations(rule); got > one {
+			t.Errorf("%s takes %v allocations, and +get takes %v", rule, got, one)
+		}
+	}
+}
+
 // Client libraries send PING, SELECT and MULTI by themselves, so the manual's example must allow them.
 func TestExampleUserOfTheManual(t *testing.T) {
 	manual := require.ReadFile(t, "../../../docs/security.md")
@@ -137,7 +150,7 @@ func TestExampleUserOfTheManual(t *testing.T) {
 		"ping": true, "select": true, "multi": true, "exec": true, "publish": true, "eval": true, "set": true,
 		"flushall": false, "config|set": false, "acl|setuser": false, "client|kill": false,
 	} {
-		if got := us.Find("app").Selectors[0].commands[name]; got != want {
+		if got := us.Find("app").Selectors[0].commands.has(spec.Named(name)); got != want {
 			t.Errorf("%s is allowed: %v", name, got)
 		}
 	}

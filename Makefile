@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help up down demo deps check test test-integration test-sim test-compat test-e2e test-kubernetes test-all lint lint-chart vulncheck
-.PHONY: redis-suite compat clients e2e chaos mixed soak processes sim fuzz planted bench losses screenshot images release s3-server
+.PHONY: redis-suite compat clients e2e chaos mixed soak processes sim fuzz planted bench bench-cpu losses screenshot images release s3-server
 
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.10.0
@@ -148,6 +148,9 @@ ifndef ARGS
 	go run ./internal/test/bench -parties store -rows '*/100/*'
 	go test -run '^$$' -bench . -benchmem ./internal/...
 endif
+
+bench-cpu: # Fails if operations take more CPU time than in the latest release; BASE= another release or commit, ARGS='-rows multi5'
+	programs=$$(deploy/compat.sh build $(BASE)) && go run ./internal/test/bench cpu -also "base=$$programs" $(ARGS)
 
 losses: # Counts what the store and Redis with Sentinel lose in the same kills, and redraws docs/losses.svg
 	@deploy/needs.sh redis-server

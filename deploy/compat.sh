@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Checks the current code for compatibility with every release (`make compat`). See CONTRIBUTING.md.
 # deploy/compat.sh 0.2.0 checks one release.
+# deploy/compat.sh build [RELEASE|COMMIT] only builds, by default the latest release, and prints the programs' directory.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -20,7 +21,7 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/distributedstorage/compat/$(go env GOVERSI
 
 say() { printf '\n== %s\n' "$*"; }
 
-# build_release puts the sources, binaries and exported API of $commit into the directory $old.
+# build_release puts the sources and binaries of $commit into the directory $old.
 build_release() {
 	if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
 		echo "release $release is missing from this shallow clone: run git fetch --unshallow" >&2
@@ -30,12 +31,27 @@ build_release() {
 	local new
 	new=$(mktemp -d "$work/release.XXXXXX")
 	git archive "$commit" | tar -x -C "$new"
-	(
-		cd "$new"
-		CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags=-w -o bin/ ./services/...
-		for package in "${packages[@]}"; do "$cache/apidiff" -w "$package/api" "$module/$package"; done
-	)
+	CGO_ENABLED=0 go build -C "$new" -trimpath -buildvcs=false -ldflags=-w -o bin/ ./services/...
 	[ -d "$old" ] || mv "$new" "$old"
+}
+
+# print_programs builds a release or any other commit, unless it is cached, and prints the directory of its programs.
+print_programs() {
+	local entry release=$1 commit='' old
+	for entry in "${releases[@]}"; do
+		[ "${entry%:*}" != "$release" ] || commit=${entry#*:} old=$cache/${entry/:/-}
+	done
+	if [ -z "$commit" ]; then
+		commit=$(git rev-parse --quiet --verify "$release^{commit}") || { echo "unknown release or commit $release" >&2; exit 1; }
+		old=$cache/$commit
+	fi
+	[ -d "$old" ] || build_release >&2
+	echo "$old/bin"
+}
+
+# export_api writes the API of $package into the directory $old.
+export_api() {
+	(cd "$old" && "$cache/apidiff" -w "$work/api-$release" "$module/$package") && mv "$work/api-$release" "$old/$package/api"
 }
 
 # drop_moves removes the changes that consist only of the move of internal/wire. embed has aliases of its types, and
@@ -45,6 +61,7 @@ drop_moves() { sed -E '\|changed from .*/internal/wire(\.[A-Za-z]+) to .*/intern
 check_api() {
 	say "the Go packages of $release"
 	for package in "${packages[@]}"; do
+		[ -f "$old/$package/api" ] || export_api || return
 		"$cache/apidiff" -incompatible "$old/$package/api" "$module/$package" | drop_moves | tee -a "$work/broken-$release" || return
 	done
 	[ ! -s "$work/broken-$release" ]
@@ -91,6 +108,10 @@ check_processes() {
 mkdir -p "$cache"
 work=$(mktemp -d "$cache/work.XXXXXX")
 trap 'rm -rf "$work"' EXIT
+if [ "${1:-}" = build ]; then
+	print_programs "${2:-${releases[-1]%:*}}"
+	exit
+fi
 [ -x "$cache/apidiff" ] || GOBIN=$cache go install "$apidiff"
 
 [[ " ${releases[*]}" == *" ${1:-0.1.0}:"* ]] || { echo "unknown release $1" >&2; exit 1; }

@@ -47,6 +47,10 @@
 //	trio-archive    trio with an archive in a directory; -cpu router shows what that costs the routers
 //	trio-redeliver  trio with all keys declared as job queues by --redeliver
 //
+// The cpu subcommand, which "make bench-cpu" runs, compares the CPU time per operation with that of the build of -also.
+// It runs the rows of shapes in one container and with three routers. It fails if a group of rows takes more in every
+// round, and over 5 % more in the median.
+//
 // The neighbours subcommand measures a light client beside heavy ones; method.md has its rows. With -also, it compares
 // the heavy clients' rates with those on another build:
 //
@@ -81,6 +85,7 @@ const usage = `Usage: bench [command] [flags]
 Without a command, bench compares the throughput of the store and Redis. Data is written below $TMPDIR.
 
   shapes    what applications do: job queues, transactions, sessions and locks, also with a cloud's latencies
+  cpu       CPU time of those workloads relative to another build; fails if a group of them takes clearly more
   collections
             commands on lists, hashes and sorted sets of several sizes, as a share of SET
   long      latency of other clients during a script of 10 s, and commands on a million members
@@ -147,6 +152,8 @@ func run(ctx context.Context, args []string) error {
 		return measure(ctx, largeDataFlags, args[1:], measureLargeData)
 	case command == "shapes":
 		return measure(ctx, shapeFlags, args[1:], measureShapes)
+	case command == "cpu":
+		return measure(ctx, cpuFlags, args[1:], compareCPU)
 	case command == "neighbours":
 		return measure(ctx, neighbourFlags, args[1:], measureNeighbours)
 	case command == "collections":

@@ -103,6 +103,16 @@ func TestVariations(t *testing.T) {
 	runBench(t, "shapes -conditions local -variations publish,backlog -parties store -seconds 0.005 -connections 4")
 }
 
+func TestEveryRowIsInOneCPUGroup(t *testing.T) {
+	s := &settings{rows: "?*", keys: 100}
+	for _, row := range s.selectShapes(scenario{conditions[0], variations[0]}) {
+		groups := slices.DeleteFunc(slices.Clone(cpuGroups), func(g cpuGroup) bool { return !matchesAny(g.rows, row.name) })
+		if len(groups) != 1 {
+			t.Errorf("%s is in the groups %v", row.name, groups)
+		}
+	}
+}
+
 // TestLosses checks that the benchmark sees a certain loss, and none where there is none.
 func TestLosses(t *testing.T) {
 	difftest.Need(t, "redis-server", "redis-server")

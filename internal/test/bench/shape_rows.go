@@ -82,6 +82,8 @@ func (s *settings) listLocalRows() []workload {
 	return []workload{
 		row("set-C1", 1, s.keys, apps.Pipeline(1, apps.AddSet)),
 		row("set-P16", all, s.keys, apps.Pipeline(16, apps.AddSet)),
+		row("get-P16", all, s.keys, apps.GetStrings(16)),
+		row("incr-P16", all, s.keys, apps.Pipeline(16, apps.AddIncrement)),
 		row("mset10", all, s.keys, apps.Pipeline(1, apps.AddMSet)),
 		row("multi2-C1-P16", 1, s.keys, apps.Pipeline(16, apps.AddMulti(1, 1))),
 		row("script-C1-P16", 1, s.keys, apps.Pipeline(16, apps.AddCount)),

@@ -32,27 +32,34 @@ func shapeFlags(s *settings) *flag.FlagSet {
 
 // measureShapes prints a table for each scenario. It continues after a failure, and returns all errors.
 func measureShapes(ctx context.Context, s *settings, kinds []targets.Kind, dir string) error {
+	runs, err := s.measureSelectedShapes(ctx, kinds, dir, func(result *results.Run) { result.Shapes(os.Stdout, s.secondReference) })
+	if err == nil && s.svg != "" {
+		err = s.drawShapes(kinds, runs)
+	}
+	return err
+}
+
+// measureSelectedShapes measures the rows and scenarios of the flags, and reports the result of each scenario.
+func (s *settings) measureSelectedShapes(
+	ctx context.Context, kinds []targets.Kind, dir string, report func(*results.Run),
+) (runs []scenarioRun, err error) {
 	scenarios, err := s.selectScenarios()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	scenarios = slices.DeleteFunc(scenarios, func(c scenario) bool { return len(s.selectShapes(c)) == 0 })
 	if len(scenarios) == 0 {
-		return fmt.Errorf("no row matches %q", s.rows)
+		return nil, fmt.Errorf("no row matches %q", s.rows)
 	}
-	var runs []scenarioRun
 	err = s.measureScenarios(ctx, scenarios, dir,
 		func(s *settings, result *results.Run, c scenario) error {
 			return s.measureShapeRows(ctx, result, c, kinds, dir)
 		},
 		func(result *results.Run, c scenario) {
-			result.Shapes(os.Stdout, s.secondReference)
+			report(result)
 			runs = append(runs, scenarioRun{c.String(), result})
 		})
-	if err == nil && s.svg != "" {
-		err = s.drawShapes(kinds, runs)
-	}
-	return err
+	return runs, err
 }
 
 func (s *settings) measureShapeRows(

@@ -35,6 +35,20 @@ func Compute(script string) load.App {
 // GetString reads a random key.
 func GetString(c *load.Client) { c.Add("GET", load.Key(c.DrawKey())).Read() }
 
+// GetStrings reads random keys in pipelines of the given depth.
+func GetStrings(depth int) load.App {
+	return Repeat(func(c *load.Client) {
+		for range depth {
+			c.Add("GET", load.Key(c.DrawKey()))
+		}
+		c.Read()
+		c.CountOperations(depth - 1) // Repeat counts one more
+	})
+}
+
+// AddIncrement queues an INCR of a random counter.
+func AddIncrement(c *load.Client) { c.Add("INCR", drawName(c, "n:")) }
+
 // AddSet queues a SET of a random key.
 func AddSet(c *load.Client) { c.Add("SET", load.Key(c.DrawKey()), Text(c.Value)) }
 

@@ -2,7 +2,6 @@ package rounds
 
 import (
 	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/kv/tree"
@@ -30,8 +29,6 @@ type RecordCache struct {
 
 	epoch     uint32 // calls of Work.forgetRecords
 	validFrom uint64 // written at the latest of them
-
-	prefetchSink byte // keeps the compiler from eliminating prefetch loads
 
 	Hits int // requests served from the cache
 }
@@ -138,35 +135,6 @@ func (c *Rounds) cacheRecord(o *Op, value []byte) {
 	b := h.ring[h.written%size:]
 	copy(b[copy(b, o.Key):], value)
 	h.written += uint64(n)
-}
-
-// PrefetchBatch is the most inputs that PrefetchHot takes.
-const PrefetchBatch = 32
-
-// PrefetchHot loads the entries that the read-only requests among the inputs will hit into the CPU cache. The
-// loads overlap, while serveFromCache would wait for two dependent ones in each request.
-func (c *Work) PrefetchHot(inputs []step.Input) {
-	h := &c.Cache
-	if h.values == nil {
-		return
-	}
-	hits := make([]*cacheEntry, 0, PrefetchBatch)
-	for i := range inputs {
-		if in := &inputs[i]; in.Kind == step.InRequest && in.Cmd != nil && !in.Cmd.Writes() {
-			hash := kv.HashKey(in.DB, in.Key)
-			if way := c.KeyQueues.bucketOf(hash).findWay(fingerprintOf(hash)); way >= 0 {
-				hits = append(hits, h.entry(c.KeyQueues.bucketIndex(hash), way))
-			}
-		}
-	}
-	var sum byte
-	for _, v := range hits {
-		b := h.ring[v.at%uint64(len(h.ring)):][:int(v.key)+int(v.head.Length)]
-		if len(b) > 0 {
-			sum += b[0] + b[len(b)/2] + b[len(b)-1]
-		}
-	}
-	h.prefetchSink = sum
 }
 
 // lookUpCached returns a key's entry and value, or nil.

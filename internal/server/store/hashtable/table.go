@@ -1,6 +1,9 @@
 package hashtable
 
-import "github.com/distributedstorage/ds/internal/kv"
+import (
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/prefetch"
+)
 
 const (
 	// TagShift selects the 32 hash bits below the partition bits.
@@ -36,6 +39,9 @@ type Table struct {
 
 // Home returns the index of a tag's home slot.
 func (t *Table) Home(tag uint32) int { return int(uint64(tag) * uint64(t.span) >> 32) }
+
+// Prefetch starts loading a tag's home slot into the CPU cache.
+func (t *Table) Prefetch(tag uint32) { prefetch.Object(&t.Slots[t.Home(tag)]) }
 
 // Find returns the index of the first slot with the tag, or the index at which to insert it.
 func (t *Table) Find(tag uint32) (i int, found bool) {

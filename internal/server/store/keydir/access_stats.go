@@ -29,7 +29,7 @@ func (d *Directory) Access(db kv.DB, hash kv.Hash, key []byte, counts bool) (e E
 	if u = d.accessStats(r); counts {
 		u = d.recordAccess(r, u)
 	}
-	e, _ = d.entry(r)
+	d.readEntry(r, &e)
 	return e, u
 }
 

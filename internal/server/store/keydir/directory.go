@@ -5,6 +5,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/digest"
+	"github.com/distributedstorage/ds/internal/kv/prefetch"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/hashtable"
 )
@@ -21,16 +22,15 @@ import (
 type Directory struct {
 	Clock uint32 // current time in seconds, for access statistics
 
-	parts        [kv.Partitions][]table
-	digests      [kv.Partitions]digest.Digest
-	sum          uint64
-	live         uint64
-	size         int64
-	liveSize     int64
-	highest      kv.Version
-	lsn          replica.LSN // highest LSN passed to Put
-	prefetchSink uint64      // keeps the compiler from eliminating the loads in Prefetch
-	rng          uint64      // PRNG state: see raiseFrequency
+	parts    [kv.Partitions][]table
+	digests  [kv.Partitions]digest.Digest
+	sum      uint64
+	live     uint64
+	size     int64
+	liveSize int64
+	highest  kv.Version
+	lsn      replica.LSN // highest LSN passed to Put
+	rng      uint64      // PRNG state: see raiseFrequency
 }
 
 // Entry is the directory's metadata for one record.
@@ -70,29 +70,34 @@ func (d *Directory) lookup(db kv.DB, hash kv.Hash, key []byte) record {
 }
 
 // Get returns the entry of a key, and whether it exists.
-func (d *Directory) Get(db kv.DB, hash kv.Hash, key []byte) (Entry, bool) {
-	return d.entry(d.lookup(db, hash, key))
+func (d *Directory) Get(db kv.DB, hash kv.Hash, key []byte) (e Entry, found bool) {
+	r := d.lookup(db, hash, key)
+	if r != nil {
+		d.readEntry(r, &e)
+	}
+	return e, r != nil
 }
 
-func (d *Directory) entry(r record) (Entry, bool) {
-	if r == nil {
-		return Entry{}, false
-	}
-	lsn := d.lsn - replica.LSN(uint32(d.lsn)-r.lsn())
-	return Entry{Head: r.head(), LSN: lsn, At: r.location(), Corrupt: r.corrupt()}, true
+func (d *Directory) readEntry(r record, e *Entry) {
+	r.readHead(&e.Head)
+	e.LSN = d.lsn - replica.LSN(uint32(d.lsn)-r.lsn())
+	e.At, e.Corrupt = r.location(), r.corrupt()
 }
+
+// prefetchKeyBytes is how much of a record's key is prefetched.
+const prefetchKeyBytes = 24
 
 // Prefetch loads the keys' entries into the CPU cache. Cache misses dominate the cost of Get, and here they
 // overlap because the loads are independent.
 func (d *Directory) Prefetch(keys []replica.PrefetchKey) {
 	for _, k := range keys {
 		if t := d.table(k.Hash.Partition(), k.DB); t != nil {
-			d.prefetchSink += t.prefetch(hashtable.TagOf(k.Hash))
+			t.Prefetch(hashtable.TagOf(k.Hash))
 		}
 	}
 	for _, k := range keys {
 		if t := d.table(k.Hash.Partition(), k.DB); t != nil {
-			d.prefetchSink += t.firstWithTag(hashtable.TagOf(k.Hash)).prefetch()
+			prefetch.Bytes(t.firstWithTag(hashtable.TagOf(k.Hash)), fixedSize+prefetchKeyBytes)
 		}
 	}
 }
@@ -128,17 +133,19 @@ func (d *Directory) Put(db kv.DB, hash kv.Hash, key []byte, head kv.Head, lsn re
 	i, found := t.find(hash, key)
 	used := kv.Usage{Frequency: initialFrequency - 1}
 	if found {
-		used = d.accessStats(t.record(t.Slots[i]))
-		d.subtractRecord(t, hash, key, t.record(t.Slots[i]).head())
-		if head.Expiry != 0 && !t.record(t.Slots[i]).hasExpiryField() {
+		old := t.record(t.Slots[i])
+		used = d.accessStats(old)
+		d.subtractRecord(t, hash, key, old)
+		if head.Expiry != 0 && !old.hasExpiryField() {
 			t.addExpiryField(i)
 		}
 	} else {
 		i = t.insert(i, hash, key, head.Expiry != 0)
 		d.size += SizeOf(key)
 	}
-	t.record(t.Slots[i]).set(head, uint32(lsn), at)
-	d.recordAccess(t.record(t.Slots[i]), used)
+	r := t.record(t.Slots[i])
+	r.set(head, uint32(lsn), at)
+	d.recordAccess(r, used)
 	d.lsn = max(d.lsn, lsn)
 	before := d.digests[p].Sum
 	d.digests[p].Add(db, hash, head)
@@ -159,7 +166,9 @@ func (d *Directory) addTable(p kv.Partition, db kv.DB) *table {
 	return &d.parts[p][at]
 }
 
-func (d *Directory) subtractRecord(t *table, hash kv.Hash, key []byte, head kv.Head) {
+func (d *Directory) subtractRecord(t *table, hash kv.Hash, key []byte, r record) {
+	var head kv.Head
+	r.readHead(&head)
 	of := &d.digests[hash.Partition()]
 	before := of.Sum
 	of.Remove(t.db, hash, head)
@@ -183,7 +192,7 @@ func (d *Directory) Remove(db kv.DB, hash kv.Hash, key []byte) bool {
 	if !found {
 		return false
 	}
-	d.subtractRecord(t, hash, key, t.record(t.Slots[i]).head())
+	d.subtractRecord(t, hash, key, t.record(t.Slots[i]))
 	d.size -= SizeOf(key)
 	if t.removeAt(i); t.count == 0 {
 		d.parts[p] = slices.DeleteFunc(d.parts[p], func(o table) bool { return o.db == db })

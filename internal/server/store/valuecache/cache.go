@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/prefetch"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/hashtable"
 	"github.com/distributedstorage/ds/internal/server/store/offheap"
@@ -25,6 +26,8 @@ const (
 	maxSlotsPerEntry = 4
 	// maxReleasedBlocks is the number of blocks released per SetLimit call, about a millisecond of work.
 	maxReleasedBlocks = 16
+	// prefetchBytes is how much of an entry is prefetched.
+	prefetchBytes = 112
 )
 
 // Cache is a value cache. It is not safe for concurrent use.
@@ -47,8 +50,7 @@ type Cache struct {
 	liveBytes int  // size of the live entries
 	shrinking bool // see Shrink
 
-	scratch      []byte // previous contents of the block being recycled
-	prefetchSink byte   // keeps the compiler from eliminating prefetch loads
+	scratch []byte // previous contents of the block being recycled
 }
 
 type block struct {
@@ -134,10 +136,8 @@ func (a *Cache) Get(hash kv.Hash, length int) []byte {
 
 // Prefetch loads the keys' slots and values into the CPU cache, overlapping the misses.
 func (a *Cache) Prefetch(keys []replica.PrefetchKey) {
-	sum := byte(0)
 	for _, k := range keys {
-		t := &a.index[k.Hash.Partition()]
-		sum += byte(t.Slots[t.Home(hashtable.TagOf(k.Hash))])
+		a.index[k.Hash.Partition()].Prefetch(hashtable.TagOf(k.Hash))
 	}
 	for _, k := range keys {
 		if !k.Value {
@@ -145,12 +145,9 @@ func (a *Cache) Prefetch(keys []replica.PrefetchKey) {
 		}
 		t := &a.index[k.Hash.Partition()]
 		if i, found := t.Find(hashtable.TagOf(k.Hash)); found {
-			const line = 64 // CPU cache line
-			at := t.Slots[i].At() * alignment
-			sum += a.mem[at] + a.mem[min(at+line, len(a.mem)-1)]
+			prefetch.Bytes(a.mem[t.Slots[i].At()*alignment:], prefetchBytes)
 		}
 	}
-	a.prefetchSink = sum
 }
 
 // Has reports whether the hash has an entry, which may be stale.
@@ -288,12 +285,9 @@ func (a *Cache) recycleBlock(number, limit int) {
 
 // prefetchScratch prefetches the slots of the entries in scratch.
 func (a *Cache) prefetchScratch() {
-	sum := byte(0)
 	for at := 0; at < len(a.scratch); {
 		head := binary.LittleEndian.Uint64(a.scratch[at:])
-		t := &a.index[kv.Hash(head).Partition()]
-		sum += byte(t.Slots[t.Home(hashtable.TagOf(kv.Hash(head)))])
+		a.index[kv.Hash(head).Partition()].Prefetch(hashtable.TagOf(kv.Hash(head)))
 		at += sizeOf(lengthOf(head))
 	}
-	a.prefetchSink = sum
 }

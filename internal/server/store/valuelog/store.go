@@ -26,7 +26,6 @@ type Store struct {
 
 	removed      []removedKey          // scratch
 	prefetchKeys []replica.PrefetchKey // scratch
-	prefetchSink byte                  // keeps the compiler from eliminating prefetch loads
 
 	cacheRoom func() int64 // Options.CacheRoom
 }
@@ -44,7 +43,7 @@ func (s *Store) Prefetch(keys []replica.PrefetchKey) {
 	s.keydir.Prefetch(keys)
 	s.cache.Prefetch(keys)
 	if s.warmup.size > 0 {
-		s.prefetchSink = s.warmup.prefetchImages(keys)
+		s.warmup.prefetchImages(keys)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/kv/prefetch"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/keydir"
 	"github.com/distributedstorage/ds/internal/server/store/offheap"
@@ -157,20 +158,16 @@ func (w *warmup) valueFromImage(at keydir.Location, length int) []byte {
 	return nil
 }
 
-// prefetchImages prefetches the uncached values of the keys from the images. The result keeps the compiler
-// from eliminating the loads.
-func (w *warmup) prefetchImages(keys []replica.PrefetchKey) (sum byte) {
+// prefetchImages prefetches the uncached values of the keys from the images.
+func (w *warmup) prefetchImages(keys []replica.PrefetchKey) {
 	for _, k := range keys {
 		if !k.Value || w.cache.Has(k.Hash) {
 			continue
 		}
 		if at := w.keydir.ApproxLocation(k.DB, k.Hash); at.Segment != 0 {
-			for _, b := range w.valueFromImage(at, 1) {
-				sum += b
-			}
+			prefetch.Bytes(w.valueFromImage(at, 1), 1)
 		}
 	}
-	return sum
 }
 
 // close waits for the background read, and frees the images.

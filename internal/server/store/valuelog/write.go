@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/prefetch"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/keydir"
@@ -63,14 +64,8 @@ func (s *Store) prefetchWrites(writes []replica.Write) []replica.PrefetchKey {
 		return s.prefetchKeys // nothing to overlap with
 	}
 	s.keydir.Prefetch(s.prefetchKeys)
-	var before [prefetchBatch]keydir.Location
-	for i, k := range s.prefetchKeys {
-		before[i] = s.keydir.ApproxLocation(k.DB, k.Hash)
-	}
-	for _, at := range before[:len(writes)] {
-		if block := s.log.blockCounter(at); block != nil {
-			s.prefetchSink += byte(*block)
-		}
+	for _, k := range s.prefetchKeys {
+		prefetch.Object(s.log.blockCounter(s.keydir.ApproxLocation(k.DB, k.Hash)))
 	}
 	return s.prefetchKeys
 }

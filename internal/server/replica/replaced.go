@@ -25,14 +25,20 @@ func (s *Session) readReplaced() {
 	}
 	s.prefetchKeys = s.prefetchKeys[:0]
 	for i := range s.requests {
-		if w := &s.writes[i]; s.requests[i].report != wire.ReportNothing {
-			s.prefetchKeys = append(s.prefetchKeys, PrefetchKey{DB: w.DB, Hash: kv.HashKey(w.DB, w.Key)})
+		w, request := &s.writes[i], &s.requests[i]
+		if request.report == wire.ReportNothing {
+			continue
+		}
+		hash := kv.HashKey(w.DB, w.Key)
+		request.mayReplaceCollection = s.r.store.MayHaveCollections(hash.Partition(), w.DB)
+		if request.mayReplaceCollection {
+			s.prefetchKeys = append(s.prefetchKeys, PrefetchKey{DB: w.DB, Hash: hash})
 		}
 	}
 	s.r.store.Prefetch(s.prefetchKeys)
 	for i := range s.requests {
 		w, request := &s.writes[i], &s.requests[i]
-		if request.report == wire.ReportNothing {
+		if !request.mayReplaceCollection {
 			continue
 		}
 		if head, _ := s.r.store.Head(w.DB, w.Key); head.Type != kv.TypeString {

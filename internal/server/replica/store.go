@@ -51,6 +51,8 @@ type Store interface {
 	// the record existed when the store was opened. For a record that is billions of batches old, it may be
 	// too high.
 	Head(db kv.DB, key []byte) (kv.Head, LSN)
+	// MayHaveCollections is false only if all records of a database in the partition have kv.TypeString.
+	MayHaveCollections(p kv.Partition, db kv.DB) bool
 	// Access is like Head, and also returns the record's access statistics for eviction. If counts is true,
 	// this call counts as an access. The statistics need not survive a restart.
 	Access(db kv.DB, key []byte, counts bool) (kv.Head, LSN, kv.Usage)

@@ -141,6 +141,34 @@ func TestEmptyTablesAreRemoved(t *testing.T) {
 }
 
 // TestSize checks that Size is within 20% of the real heap usage. docs/scaling.md quotes the figure.
+func TestHasCollections(t *testing.T) {
+	var d Directory
+	const p, db = kv.Partition(77), kv.DB(1)
+	keys := keysIn(p, db, 2)
+	put := func(key string, kind kv.Kind, typ kv.Type) {
+		d.Put(db, kv.HashKey(db, []byte(key)), []byte(key), kv.Head{Kind: kind, Type: typ}, 0, Location{})
+	}
+	expect := func(when string, want bool) {
+		t.Helper()
+		if got := d.HasCollections(p, db); got != want || d.HasCollections(p+1, db) || d.HasCollections(p, db+1) {
+			t.Errorf("%s: %v, want %v and no others", when, got, want)
+		}
+	}
+	put(keys[0], kv.Live, kv.TypeString)
+	expect("with a string", false)
+	for name, end := range map[string]func(){
+		"overwritten": func() { put(keys[1], kv.Live, kv.TypeString) },
+		"deleted":     func() { put(keys[1], kv.Tombstone, kv.TypeString) },
+		"removed":     func() { d.Remove(db, kv.HashKey(db, []byte(keys[1])), []byte(keys[1])) },
+	} {
+		put(keys[1], kv.Live, kv.TypeList)
+		put(keys[1], kv.Live, kv.TypeHash)
+		expect("with a hash", true)
+		end()
+		expect("after it was "+name, false)
+	}
+}
+
 func TestSize(t *testing.T) {
 	const records = 400_000
 	var d Directory

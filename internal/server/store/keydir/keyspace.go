@@ -29,11 +29,20 @@ func (d *Directory) Keyspace(partitions []byte) (list []wire.Keyspace) {
 	return slices.DeleteFunc(list, func(k wire.Keyspace) bool { return k.Keys == 0 })
 }
 
+// HasCollections reports whether a database has a live record in the partition whose type is not kv.TypeString.
+func (d *Directory) HasCollections(p kv.Partition, db kv.DB) bool {
+	t := d.table(p, db)
+	return t != nil && t.collections > 0
+}
+
 // updateCounts adds a record to the table's counters (n = 1) or subtracts it (n = -1).
 func (t *table) updateCounts(hash kv.Hash, key []byte, h kv.Head, n int64) {
 	if h.Kind != kv.Live {
 		t.tombstones += n
 		return
+	}
+	if h.Type != kv.TypeString {
+		t.collections += n
 	}
 	if t.keyspace.Count(len(key), &h, n); h.Expiry != 0 {
 		t.earliestExpiry = min(t.earliestExpiry, h.Expiry)

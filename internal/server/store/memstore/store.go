@@ -240,6 +240,9 @@ func (s *Store) Digest(p kv.Partition) digest.Digest {
 	return s.digests[p]
 }
 
+// MayHaveCollections implements replica.Store. It does not count them.
+func (s *Store) MayHaveCollections(kv.Partition, kv.DB) bool { return true }
+
 // EarliestExpiry returns the earliest expiry in the partition, or 0 if it has tombstones.
 func (s *Store) EarliestExpiry(p kv.Partition) int64 {
 	if s.used[p/64].Load()>>(p%64)&1 == 0 {

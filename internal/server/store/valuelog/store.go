@@ -166,6 +166,11 @@ func (s *Store) Totals() (live uint64, highest kv.Version) {
 // Keyspace returns the live record counts of each non-empty database, in database order.
 func (s *Store) Keyspace(partitions []byte) []wire.Keyspace { return s.keydir.Keyspace(partitions) }
 
+// MayHaveCollections implements replica.Store. Its result is exact.
+func (s *Store) MayHaveCollections(p kv.Partition, db kv.DB) bool {
+	return s.keydir.HasCollections(p, db)
+}
+
 // CountLive counts the records that are live at now, and those that it had to read.
 func (s *Store) CountLive(p kv.Partition, db kv.DB, now int64) (live uint64, visited int) {
 	return s.keydir.CountLive(p, db, now)

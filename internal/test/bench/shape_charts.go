@@ -29,6 +29,7 @@ var rowTitles = map[string]string{
 	"transfer": "Transfers among 100 accounts", "multi5": "MULTI of 5 keys", "multi2-C1": "MULTI of 2 keys, one client",
 	"set": "SET", "get": "GET", "limiter": "Rate limiter", "board": "Leaderboard", "session-1KiB": "Sessions of 1 KiB",
 	"set-C1": "SET, one client", "set-P16": "SET, pipelines of 16", "mset10": "MSET of 10 keys",
+	"get-P16": "GET, pipelines of 16", "incr-P16": "INCR, pipelines of 16",
 	"multi2-C1-P16": "MULTI, one client's pipelines", "script-C1-P16": "Scripts, one client's pipelines",
 	"lock": "Lock and unlock", "lua-arithmetic": "Lua arithmetic", "lua-cjson": "cjson",
 	"get-100kB": "GET of 100 kB, cached", "get-100kB-uncached": "GET of 100 kB, not cached",

@@ -18,15 +18,21 @@ import (
 // groupRowLevel is the format level from which the journal may have group rows.
 const groupRowLevel = kv.LevelSites
 
+// maxGroupedBytes limits the hints in group rows, which a timeout or a start writes a second time. That needs no
+// reservation, because the smallest ballast has room for them, also on a full disk.
+const maxGroupedBytes = 2 << 20
+
 // member is a hint in a group row.
 type member struct {
 	rows.Member
 	write *copies.Write
+	bytes int64 // its part of groupedHints.bytes
 }
 
 // groupedHints tracks the hints that are in group rows.
 type groupedHints struct {
 	members map[kv.Hash]member
+	bytes   int64 // at most maxGroupedBytes
 
 	// Until SeparateRestored:
 	reader       rows.GroupReader
@@ -41,8 +47,9 @@ func (c *Hints) mayJoinGroup(o *copies.Write) bool {
 		return false
 	}
 	_, collides := c.grouped.members[o.Hash]
+	fits := c.grouped.bytes+BufferedSize(o.Key, o.Value) <= maxGroupedBytes
 	up, slow := c.Peers.Up(o.Partition())
-	return !collides && up&^slow == c.AllCopies(o.Partition())
+	return fits && !collides && up&^slow == c.AllCopies(o.Partition())
 }
 
 // joinGroup writes the entry for o's record, which has no rows, to a group row.
@@ -55,7 +62,9 @@ func (c *Hints) joinGroup(o *copies.Write, s *reqtable.Slot) {
 	if c.grouped.members == nil {
 		c.grouped.members = map[kv.Hash]member{}
 	}
-	c.grouped.members[o.Hash] = member{c.Journal.AddMember(o.DB, o.Key, appendEntry(entry[:0], s), value), o}
+	m := member{c.Journal.AddMember(o.DB, o.Key, appendEntry(entry[:0], s), value), o, BufferedSize(o.Key, o.Value)}
+	c.grouped.members[o.Hash] = m
+	c.grouped.bytes += m.bytes
 	o.InGroupRow = true
 }
 
@@ -67,6 +76,7 @@ func (c *Hints) leaveGroup(s *reqtable.Slot) *copies.Write {
 		return nil
 	}
 	delete(c.grouped.members, s.Hash)
+	c.grouped.bytes -= m.bytes
 	m.write.InGroupRow = false
 	c.Journal.EndMember(m.Member, s.Hash)
 	return m.write

@@ -13,6 +13,7 @@
 //   - kill -9 of each process during backups of the bank workload: TestBackupsWhileAllAreKilled
 //   - kill -9 of the router with a non-empty request table and buffer, or together with servers; a full restart:
 //     TestRouterKilledWithTableAndBuffer, TestRouterAndServersKilledTogether, TestWholeStoreDownAndUp
+//   - kill -9 of all processes while only group rows hold acknowledged transactions: TestStoreKilledWithGroupRows
 //   - the leader of three routers is killed, frozen, or partitioned from the followers or the servers:
 //     TestLeaderKilled, TestLeaderFrozen, TestLeaderCutOff, TestLeaderWithoutServers
 //   - the router or the leader is killed after FUNCTION LOAD, SCRIPT LOAD and SWAPDB:

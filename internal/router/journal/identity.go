@@ -111,6 +111,10 @@ func makeIdentity(db *pebble.DB, dir string, geometry placement.Geometry) (Ident
 	if err := db.Set(identityKey, id.append(nil), pebble.Sync); err != nil {
 		return Identity{}, fmt.Errorf("journal %s: writing its identity: %w", dir, err)
 	}
+	// Pebble's first WAL lacks the sync offsets by which CheckLogs tells damage from a torn write. A flush replaces it.
+	if err := db.Flush(); err != nil {
+		return Identity{}, fmt.Errorf("journal %s: replacing its first WAL: %w", dir, err)
+	}
 	return id, nil
 }
 

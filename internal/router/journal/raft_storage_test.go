@@ -330,7 +330,11 @@ func TestRangeDeletionsDoNotOverlap(t *testing.T) {
 	require.NoError(t, j.db.Flush())
 	levels, err := j.db.SSTables(pebble.WithProperties())
 	require.NoError(t, err)
-	if n := slices.Concat(levels...)[0].Properties.NumRangeDeletions; n != appends/perCut {
+	var n uint64
+	for _, table := range slices.Concat(levels...) {
+		n += table.Properties.NumRangeDeletions
+	}
+	if n != appends/perCut {
 		t.Errorf("%d range deletions for %d compactions", n, appends/perCut)
 	}
 }

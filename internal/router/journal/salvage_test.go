@@ -167,6 +167,20 @@ func TestSalvageKeepsALargeCommit(t *testing.T) {
 	require.Equal(t, bytes.Contains(salvageRows(t, dir, false), job), true)
 }
 
+func TestDamageInANewJournalIsNoTornWrite(t *testing.T) {
+	dir := t.TempDir()
+	j, err := Open(dir, Options{GrowBallast: true})
+	require.NoError(t, err)
+	for i := range 20 {
+		require.NoError(t, j.db.Set([]byte{corePrefix, byte(i)}, fmt.Appendf(nil, "value %d.", i), pebble.Sync))
+	}
+	defer j.Close() // the copy lacks the WAL's trailer, as after a kill
+	damaged := copyAndDamage(t, dir, "*.log", func(b []byte) []byte {
+		return bytes.Replace(b, []byte("value 10."), []byte("destroyed"), 1)
+	})
+	require.ErrorIs(t, CheckLogs(damaged), ErrDamaged)
+}
+
 func TestTornWriteIsNoDamage(t *testing.T) {
 	original := writeHints(t)
 	for _, pattern := range []string{"*.log", "MANIFEST-*"} {

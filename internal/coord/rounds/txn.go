@@ -231,4 +231,5 @@ func (c *Txns) Advance() {
 	c.advanceLocking()
 	c.advanceWindows()
 	c.grantMemory()
+	c.Work.txns.recycleEnded()
 }

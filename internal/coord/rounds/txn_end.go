@@ -74,6 +74,7 @@ func (c *Txns) endTxn(lead *Op) {
 	}
 	c.Work.Reply(lead.Served.First, lead.Fault)
 	c.unlockKeys(t)
+	c.Work.retireTxn(t)
 }
 
 // unlockKeys releases the locks that t still holds.

@@ -39,7 +39,8 @@ const (
 // requests are served, or end it with a panic, which the script must not recover.
 type Store interface {
 	// Do runs a command on the keys in argv. The caller must have checked the arity, and must not modify
-	// the bytes of the arguments afterwards. size measures its work, as the bytes of values processed.
+	// the bytes of the arguments afterwards, unless the command is OnCollection. size measures its work, as the
+	// bytes of values processed.
 	Do(c *Command, argv [][]byte, db kv.DB) (reply Reply, size int)
 	// Empty removes all keys of a database.
 	Empty(db kv.DB)
@@ -55,6 +56,9 @@ type Store interface {
 	// Hold sets the bytes of memory that the script itself may use, and reports whether they were granted. A
 	// reduction always is.
 	Hold(bytes int64) bool
+	// Workspace returns a variable in which a run may leave a few kilobytes for a later one to reuse. Suspended
+	// runs share it, so a run must take its content out.
+	Workspace() *any
 
 	// RequireExactRun must precede an effect outside the store. It ends a run that is speculative or cannot
 	// wait. Even an exact run may be discarded later, so the result tells the runs of a request apart.

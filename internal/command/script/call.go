@@ -111,9 +111,32 @@ type execution struct {
 	hits   uint32
 	misses uint32
 	json   jsonSettings
-	argv   [][]byte // see allocateArgv
+	args   arguments
 
 	clockStart int64 // Unix microseconds at the first call of os.clock
+
+	machine lua.VM // the memory of VM
+}
+
+// newExecution returns the state for a run. It reuses the memory of an earlier run if the store has kept that.
+func (c *Call) newExecution(store command.Store) *execution {
+	kept := store.Workspace()
+	r, _ := (*kept).(*execution)
+	*kept = nil
+	if r == nil {
+		r = &execution{}
+	}
+	r.VM = &r.machine
+	r.Init(store, c.Seed)
+	r.call, r.store, r.db, r.rules, r.json = c, store, c.DB, c.initialRules(), defaultJSONSettings
+	return r
+}
+
+// release clears the state of a run that has ended, and leaves its memory to the next.
+func (r *execution) release() {
+	kept, args := r.store.Workspace(), r.args
+	*r = execution{}
+	r.args, *kept = args, r
 }
 
 const errOOM = "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'"
@@ -134,7 +157,8 @@ func (c *Call) Run(store command.Store) (reply command.Reply, rejection string) 
 	if c.InCluster && c.Script.noCluster {
 		return command.Reply{Kind: command.Error, Text: errNoCluster}, ""
 	}
-	r := &execution{VM: lua.NewVM(store, c.Seed), call: c, store: store, db: c.DB, rules: c.initialRules(), json: defaultJSONSettings}
+	r := c.newExecution(store)
+	defer r.release()
 	limit := r.CatchLimit(func() {
 		result, err := r.start()
 		if err != nil {

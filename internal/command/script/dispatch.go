@@ -59,6 +59,9 @@ func (r *execution) runAdmitted(row *spec.Row, argv [][]byte) (reply command.Rep
 		r.rules.OverMaxMemory = false // as in Redis, a script that has begun to write may finish
 	}
 	if c := command.Of(row); c != nil {
+		if row.OnCollection() && !r.call.Monitored {
+			r.args.reclaimText() // nothing keeps the arguments after the call
+		}
 		return r.store.Do(c, argv, r.db)
 	}
 	if r.call.Host == nil {

@@ -11,7 +11,7 @@
 //   - call.go: running a script
 //   - stats.go: INFO statistics for commands called from scripts
 //   - lib_redis.go, log.go: the "redis" library
-//   - convert.go, result.go: conversion between Lua values and replies
+//   - arguments.go, convert.go, result.go: conversion between Lua values and commands or replies
 //   - lib_cjson*.go, lib_cmsgpack.go, lib_struct.go, lib_bit.go: the other libraries that Redis provides
 //   - lua/: the interpreter
 //

@@ -3,7 +3,6 @@ package script
 import (
 	"crypto/sha1"
 	"encoding/hex"
-	"slices"
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -119,7 +118,7 @@ func setReplication(c lua.Call) int {
 
 func checkCommand(c lua.Call) int {
 	argv, _, text := commandArgs(c)
-	defer clear(c.Host.(*execution).argv)
+	defer clear(c.Host.(*execution).args.list)
 	if text != "" {
 		raiseError(c, text)
 	}
@@ -135,17 +134,13 @@ const (
 	callSteps = 20
 	// The memory of a command's argument beside its text, and that of a record that keeps a command.
 	argumentBytes, recordBytes = 48, 192
-	// Arguments up to this length share one allocation.
-	maxShortArgument = 64
-	// Commands with up to this number of arguments reuse one list.
-	maxReusedArguments = 32
 )
 
 // redisCall implements redis.call, which raises errors, and redis.pcall, which returns them.
 func redisCall(c lua.Call, throws bool) int {
 	r := c.Host.(*execution)
 	argv, bytes, text := commandArgs(c)
-	defer clear(r.argv) // no census counts these arguments
+	defer clear(r.args.list) // no census counts these arguments
 	var failure lua.Value
 	if text != "" {
 		failure = errorTable(c.VM, text)
@@ -175,40 +170,4 @@ func (r *execution) runMetered(argv [][]byte, bytes int) command.Reply {
 	r.ChargeBytes(len(reply.Bytes))
 	r.hits, r.misses = r.hits+reply.Hits, r.misses+reply.Misses
 	return reply
-}
-
-// allocateArgv returns a list for n arguments. Unless monitors need it, it is valid until the next command.
-func (r *execution) allocateArgv(n int) [][]byte {
-	if n > maxReusedArguments || r.call.Monitored {
-		return make([][]byte, n)
-	}
-	r.argv = slices.Grow(r.argv[:0], n)[:n]
-	return r.argv
-}
-
-// commandArgs converts the Lua arguments to command arguments. text is an error reply, or "".
-func commandArgs(c lua.Call) (argv [][]byte, bytes int, text string) {
-	if c.Count == 0 {
-		return nil, 0, "ERR Please specify at least one argument for this redis lib call"
-	}
-	c.ChargeBytes(argumentBytes * c.Count)
-	argv = c.Host.(*execution).allocateArgv(c.Count)
-	var free []byte
-	for i := range argv {
-		v := c.Arg(i + 1)
-		s, ok := v.Str()
-		if c.Work(1); v.Type() == lua.TypeNumber {
-			var digits [32]byte
-			s = string(appendArgument(digits[:0], v.Num()))
-		} else if !ok {
-			return nil, 0, "ERR Lua redis lib command arguments must be strings or integers"
-		}
-		if free == nil || len(s) > cap(free) {
-			room := max(len(s), min(maxShortArgument, 16*(len(argv)-i)))
-			c.ChargeBytes(room)
-			free = make([]byte, 0, room)
-		}
-		argv[i], free, bytes = c.AppendText(free[:0:len(s)], s), free[len(s):len(s)], bytes+len(s)
-	}
-	return argv, bytes, ""
 }

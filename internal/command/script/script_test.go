@@ -13,7 +13,8 @@ import (
 // counterStore is a fake store that replies to each command with the number of preceding commands.
 type counterStore struct {
 	command.Store
-	calls int64
+	calls     int64
+	workspace any
 }
 
 func (s *counterStore) Do(*command.Command, [][]byte, kv.DB) (command.Reply, int) {
@@ -26,6 +27,7 @@ func (s *counterStore) Databases() int  { return 16 }
 func (s *counterStore) Micros() int64   { return 1_700_000_000_123_000 }
 func (s *counterStore) Work(int)        {}
 func (s *counterStore) Hold(int64) bool { return true }
+func (s *counterStore) Workspace() *any { return &s.workspace }
 
 func runScript(t *testing.T, source string) (command.Reply, string) {
 	t.Helper()

@@ -38,6 +38,7 @@ type Txns struct {
 	Stats LongStats
 
 	admission Admission
+	workspace any // see command.Store.Workspace
 }
 
 // LongStats counts the rare events of runs, so that the simulator can show that it reaches them.

@@ -18,6 +18,10 @@ type VM struct {
 	Keys, Argv Value  // the globals KEYS and ARGV, unless they are nil
 	Pinned     Value  // a value that the embedder keeps, so that it counts as in use
 	Host       any    // context for the embedder's builtins
+
+	// The first stacks of main, so that a short script allocates none.
+	firstValues [48]Value
+	firstFrames [4]frame
 }
 
 // thread is the main program or a coroutine.
@@ -44,20 +48,20 @@ type frame struct {
 // NewVM returns a VM for one run. seed seeds math.random. Without a meter, the run has fixed bounds of about
 // a second and 64 MiB.
 func NewVM(meter Meter, seed uint64) *VM {
+	vm := &VM{}
+	vm.Init(meter, seed)
+	return vm
+}
+
+// Init is NewVM for a VM that is zero.
+func (vm *VM) Init(meter Meter, seed uint64) {
 	const freeStackLevels = 16
-	all := &struct { // a short script needs only this allocation
-		VM
-		values [12]Value
-		calls  [4]frame
-	}{}
-	vm := &all.VM
 	if meter == nil {
 		meter = fixedMeter{vm}
 	}
 	vm.meter, vm.fuel, vm.stackLevel, vm.random = meter, workInterval, freeStackLevels, scramble(seed)
-	vm.main.stack, vm.main.frames = all.values[:], all.calls[:1]
+	vm.main.stack, vm.main.frames = vm.firstValues[:], vm.firstFrames[:1]
 	vm.switchTo(&vm.main)
-	return vm
 }
 
 func (vm *VM) switchTo(t *thread) {

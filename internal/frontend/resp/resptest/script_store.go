@@ -37,6 +37,9 @@ func (s scriptStore) Work(int) {}
 
 func (s scriptStore) Hold(int64) bool { return true }
 
+// Workspace implements command.Store.
+func (s scriptStore) Workspace() *any { return new(any) }
+
 func (s scriptStore) RequireExactRun() int { return 1 + s.c.Reruns }
 
 func (s scriptStore) Await(done func() bool) {

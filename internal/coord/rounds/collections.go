@@ -164,6 +164,31 @@ func (c *Work) beforeWrite(o *Op, t *Txn) {
 	}
 }
 
+// isImmutable reports whether a value is the record of a cached paged collection, and not a copy of it. The
+// transactions on a queue pass such a record from one to the next, and copy none of its log.
+func (c *Work) isImmutable(t kv.Type, value []byte) bool {
+	return t != kv.TypeString && tree.Of(value) != 0 && c.Pages.Cache.SharesRecord(value)
+}
+
+// borrowValue sets o.ReadValue to an immutable value, which must not be reused as a buffer.
+func (o *Op) borrowValue(value []byte) {
+	o.returnValue()
+	o.borrowsValue, o.readBuffer, o.ReadValue = true, o.ReadValue, value
+}
+
+// returnValue undoes borrowValue, if that was called.
+func (o *Op) returnValue() {
+	if o.borrowsValue {
+		o.borrowsValue, o.readBuffer, o.ReadValue = false, nil, o.readBuffer
+	}
+}
+
+// setReadValue sets o.ReadValue as Retain does.
+func (o *Op) setReadValue(value []byte, shared bool) {
+	o.returnValue()
+	o.ReadValue = Retain(o.ReadValue, value, shared)
+}
+
 // writtenTree returns o's new record if that is paged, or nil.
 func (o *Op) writtenTree() (paged []byte) {
 	if o.Head.Type != kv.TypeString && tree.Of(o.Value) != 0 {

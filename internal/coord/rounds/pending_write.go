@@ -79,11 +79,12 @@ func (c *Rounds) stageWrite(o *Op, g *commitGroup, v kv.Version) {
 		c.Work.invalidateCached(o.Hash)
 	}
 	if s.bytes += int64(len(o.Value) - len(w.Value)); o.Kind == KindLocked {
-		w.NewValue, o.NewValue = o.NewValue, w.NewValue
+		w.NewValue, o.NewValue, w.Value = o.NewValue, w.NewValue, o.Value
 	} else {
 		w.NewValue = Retain(w.NewValue, o.Value, true) // the round's replies may alias its buffer
+		w.Value = w.NewValue
 	}
-	w.Head, w.Value, w.Growth, w.Preset = o.Head, w.NewValue, o.Growth, cmp.Or(o.Preset, w.Preset)
+	w.Head, w.Growth, w.Preset = o.Head, o.Growth, cmp.Or(o.Preset, w.Preset)
 	w.takeDuties(o)
 	c.Hints.Versions.SetHead(&w.Write, o.Found.Version, v)
 	o.Head, o.Value, o.WaitSeq, o.staged, o.group = w.Head, nil, 0, true, g

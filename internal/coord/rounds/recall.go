@@ -46,7 +46,12 @@ func (c *reader) recall(o *Op) bool {
 	for i := range c.Peers.ReadyCopies(o.Partition()).All() {
 		k.RecordResponse(i, head, false, true)
 	}
-	o.ReadValue, o.recalled, o.blind = Retain(o.ReadValue, value, true), true, false
+	if o.Kind == KindLocked && c.Work.isImmutable(head.Type, value) {
+		o.borrowValue(value)
+	} else {
+		o.setReadValue(value, true)
+	}
+	o.recalled, o.blind = true, false
 	return true
 }
 

@@ -112,7 +112,7 @@ func (r *Reader) Open(value []byte) *Collection {
 	if Of(value) == 0 {
 		return r.openSmall(value)
 	}
-	if !r.Cache.sharesRecord(value) {
+	if !r.Cache.SharesRecord(value) {
 		r.work += min(len(value), r.Cache.MaxRecordBytes) / bytesPerUnit
 	}
 	point := r.Cache.checkpointOf(value)
@@ -136,9 +136,9 @@ func (r *Reader) Open(value []byte) *Collection {
 	return c
 }
 
-// sharesRecord reports whether a paged record is in the memory of its cached collection, as after a command
-// that has changed it. Comparing the two is free then.
-func (c *Cache) sharesRecord(value []byte) bool {
+// SharesRecord reports whether a paged record is in the memory of its cached collection, as after a command
+// that has changed it. Comparing the two is free then, and that memory is immutable.
+func (c *Cache) SharesRecord(value []byte) bool {
 	open := c.collection(Of(value))
 	return open != nil && &open.value[0] == &value[0]
 }

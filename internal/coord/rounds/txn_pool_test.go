@@ -1,0 +1,55 @@
+package rounds
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/test/require"
+)
+
+func newPoolWork() *Work {
+	c := &Work{Base: &step.Base{Config: step.DefaultConfig()}}
+	c.InitBudgets()
+	return c
+}
+
+// newDelete returns the input of a DEL of several keys.
+func newDelete(keys string) *step.Input {
+	p := step.Statement{Cmd: command.Del}
+	for key := range strings.FieldsSeq(keys) {
+		p.Keys, p.DBs, p.Args = append(p.Keys, []byte(key)), append(p.DBs, kv.DB(0)), append(p.Args, command.Args{})
+	}
+	return &step.Input{Statements: []step.Statement{p}}
+}
+
+func TestTransactionReusesMemoryOfFinishedOne(t *testing.T) {
+	c, in := newPoolWork(), newDelete("a b c")
+	allocations := testing.AllocsPerRun(10, func() {
+		txn := c.newTxn(in, 0)
+		if h := txn.Keys[2]; len(txn.Keys) != 3 || string(h.Key) != "c" || h.Record.Writes > 0 {
+			t.Errorf("%d keys, of which the third is %+v", len(txn.Keys), h)
+		}
+		txn.Keys[2].Record.Writes, txn.state = 1, txnDone
+		c.retireTxn(txn)
+		c.txns.recycleEnded()
+	})
+	require.Equal(t, allocations, 0)
+}
+
+func TestPoolRefusesTransactionThatMayBeInUse(t *testing.T) {
+	for name, txn := range map[string]*Txn{
+		"aborted":       {state: txnAborted},
+		"unsettled key": {state: txnDone, keysUnsettled: 1},
+		"long":          {state: txnDone, long: &longTxn{}},
+	} {
+		c := newPoolWork()
+		c.retireTxn(txn)
+		c.txns.recycleEnded()
+		if c.txns.take() == txn {
+			t.Errorf("%s: the transaction is reused", name)
+		}
+	}
+}

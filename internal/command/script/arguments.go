@@ -23,7 +23,9 @@ type arguments struct {
 }
 
 // allocateText returns an empty slice with a capacity of n bytes.
-func (a *arguments) allocateText(n int) []byte {
+func (r *execution) allocateText(n int) []byte {
+	a := &r.args
+	r.ChargeBytes(n)
 	if n > maxShortArgument {
 		return make([]byte, 0, n)
 	}
@@ -59,17 +61,19 @@ func commandArgs(c lua.Call) (argv [][]byte, bytes int, text string) {
 	r := c.Host.(*execution)
 	argv = r.allocateArgv(c.Count)
 	for i := range argv {
-		v := c.Arg(i + 1)
-		s, ok := v.Str()
-		if c.Work(1); v.Type() == lua.TypeNumber {
-			var digits [32]byte
-			s = string(appendArgument(digits[:0], v.Num()))
-		} else if !ok {
+		c.Work(1)
+		switch v := c.Arg(i + 1); v.Type() {
+		case lua.TypeString:
+			s, _ := v.Str()
+			argv[i] = c.AppendText(r.allocateText(len(s)), s)
+		case lua.TypeNumber:
+			var buffer [32]byte
+			digits := appendArgument(buffer[:0], v.Num())
+			argv[i] = append(r.allocateText(len(digits)), digits...)
+		default:
 			return nil, 0, "ERR Lua redis lib command arguments must be strings or integers"
 		}
-		c.ChargeBytes(len(s))
-		argv[i] = c.AppendText(r.args.allocateText(len(s)), s)
-		bytes += len(s)
+		bytes += len(argv[i])
 	}
 	return argv, bytes, ""
 }

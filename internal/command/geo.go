@@ -78,7 +78,7 @@ func geoadd(r *Record, args [][]byte, e *Env) Reply {
 		e.Trees.Charge(8)
 		pairs = append(pairs, appendScore(nil, p.Score()), triple[2])
 	}
-	return zadd(o)(r, pairs, e)
+	return o.run(r, pairs, e)
 }
 
 func findPoint(c *tree.Collection, member []byte) (p geo.Point, found bool) {

@@ -11,8 +11,8 @@ import (
 
 // The commands on single members of a sorted set. See sorted_set_format.go for its items.
 var (
-	_ = registerOnKey(Command{Name: "zadd", Differs: "a score of -0 is stored as 0."}, zadd(zaddOptions{}))
-	_ = registerOnKey(Command{Name: "zincrby"}, zadd(zaddOptions{incr: true}))
+	_ = registerOnKey(Command{Name: "zadd", Differs: "a score of -0 is stored as 0."}, zaddOptions{}.run)
+	_ = registerOnKey(Command{Name: "zincrby"}, zaddOptions{incr: true}.run)
 	_ = registerOnKey(Command{Name: "zcard"}, reading(kv.TypeSortedSet, countMembers))
 	_ = registerOnKey(Command{Name: "zscore"}, reading(kv.TypeSortedSet, zscore))
 	_ = registerOnKey(Command{Name: "zmscore"}, reading(kv.TypeSortedSet, zmscore))
@@ -111,40 +111,38 @@ func (o *zaddOptions) setScore(c *tree.Collection, member []byte, score float64,
 	return score, true
 }
 
-func zadd(preset zaddOptions) keyHandler {
-	return func(r *Record, args [][]byte, e *Env) Reply {
-		o := preset
-		pairs, text := o.parse(args, e)
-		if text != "" {
-			return errorReply(text)
-		}
-		c := r.open(kv.TypeSortedSet, e)
-		if c == nil {
-			return wrongType
-		}
-		var changes scoreChanges
-		var score float64
-		var ok bool
-		for i := range inTreeOrder(pairs[1:], 2, e) {
-			score, _ = parseScore(pairs[i])
-			score, ok = o.setScore(c, pairs[i+1], score, &changes)
-		}
-		changes.apply(c, e)
-		if !o.incr {
-			r.save(c, "zadd")
-			if o.ch {
-				return intReply(int64(len(changes.added)))
-			}
-			return intReply(int64(len(changes.added) - len(changes.removed)))
-		}
-		switch r.save(c, "zincr"); {
-		case math.IsNaN(score):
-			return errorReply("ERR resulting score is not a number (NaN)")
-		case !ok:
-			return Reply{Kind: Nil}
-		}
-		return scoreReply(score)
+// run is the handler of ZADD and ZINCRBY. o has the options that the command implies.
+func (o zaddOptions) run(r *Record, args [][]byte, e *Env) Reply {
+	pairs, text := o.parse(args, e)
+	if text != "" {
+		return errorReply(text)
 	}
+	c := r.open(kv.TypeSortedSet, e)
+	if c == nil {
+		return wrongType
+	}
+	var changes scoreChanges
+	var score float64
+	var ok bool
+	for i := range inTreeOrder(pairs[1:], 2, e) {
+		score, _ = parseScore(pairs[i])
+		score, ok = o.setScore(c, pairs[i+1], score, &changes)
+	}
+	changes.apply(c, e)
+	if !o.incr {
+		r.save(c, "zadd")
+		if o.ch {
+			return intReply(int64(len(changes.added)))
+		}
+		return intReply(int64(len(changes.added) - len(changes.removed)))
+	}
+	switch r.save(c, "zincr"); {
+	case math.IsNaN(score):
+		return errorReply("ERR resulting score is not a number (NaN)")
+	case !ok:
+		return Reply{Kind: Nil}
+	}
+	return scoreReply(score)
 }
 
 // readSortedSet returns the reply of a command that reads the sorted set, and counts the lookup.

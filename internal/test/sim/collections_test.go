@@ -50,8 +50,17 @@ func newPagedWorld(configure func(*step.Config)) *pagedWorld {
 
 func (x *pagedWorld) send(line string) { x.sendStatement(parseStatement(line)) }
 
+// splitWords returns the arguments of a command. Two single quotes are the empty string.
+func splitWords(line string) [][]byte {
+	words := bytes.Fields([]byte(line))
+	for i := range words {
+		words[i] = bytes.TrimPrefix(words[i], []byte("''"))
+	}
+	return words
+}
+
 func parseStatement(line string) step.Statement {
-	argv, args := bytes.Fields([]byte(line)), command.Args{}
+	argv, args := splitWords(line), command.Args{}
 	cmd := command.Table[slices.IndexFunc(command.Table, func(c *command.Command) bool { return c.Name == string(argv[0]) })]
 	cmd.ParseArgs(argv, &args, Databases)
 	return step.NewStatement(cmd, argv, &args, 0)

@@ -30,6 +30,7 @@ func (r *Router) checkGroupRows(s *journaldisk.Step) {
 	if _, stored := r.volume.Row(levelKey); !stored && !r.groups.hasLevel {
 		panic("sim: the journal gets a group row below its format level")
 	}
+	r.checkRemovalOrder(s)
 	inRows := 0
 	for hint := range r.groups.Hints() {
 		inRows++
@@ -39,5 +40,18 @@ func (r *Router) checkGroupRows(s *journaldisk.Step) {
 	}
 	if grouped := r.core.GroupedHints(); inRows != grouped {
 		panic(fmt.Sprintf("sim: the group rows have %d hints, and the core counts %d", inRows, grouped))
+	}
+}
+
+// checkRemovalOrder checks that the step removes no hint whose removal the core still defers. That removal would
+// overtake the operations before it, such as the apply sequence of the server that has acknowledged the record.
+func (r *Router) checkRemovalOrder(s *journaldisk.Step) {
+	for _, op := range s.Ungrouped {
+		if !op.Delete || op.End != "" || op.Key[0] != rows.RowHint {
+			continue
+		}
+		if hint := rows.ReadRow([]byte(op.Key), nil); r.core.DefersHintRemoval(hint.DB, hint.Key) {
+			panic(fmt.Sprintf("sim: the removal of the hint for %q overtakes deferred operations", hint.Key))
+		}
 	}
 }

@@ -35,7 +35,7 @@ import (
 // K, L and M are the three keys in any order, N is a number, F and G are fields, T is the trial's time of
 // expiry, and X and Y are large values of one length. WIDE is many absent keys, FIELDS all fields, MANY fills
 // several pages, and NEW is the ID ">". The key "jobs" is a job queue, and each J is a new job
-// (serial_jobs_test.go).
+// (serial_jobs_test.go). Two single quotes are the empty string, and Z is the longest value that is not large.
 
 const serialFields = 40
 
@@ -67,6 +67,7 @@ func (w *serialTrial) expand(client string) string {
 	for i, name := range []string{"X", "Y"} {
 		replace(name, func() any { return strings.Repeat(string(rune('a'+n%20+i)), wire.LargeValue+1) })
 	}
+	replace("Z", func() any { return strings.Repeat(string(rune('a'+n%20)), wire.LargeValue) })
 	for strings.Contains(client, "J") {
 		w.jobNumber++
 		client = strings.Replace(client, "J", fmt.Sprint("job", w.jobNumber), 1)
@@ -163,7 +164,7 @@ func markWatch(in *step.Input, first bool) {
 func (w *serialWorld) parseSerialStatement(line string) step.Statement {
 	db, line := cutDatabase(line)
 	head, body, _ := strings.Cut(line, " : ")
-	argv := bytes.Fields([]byte(head))
+	argv := splitWords(head)
 	switch verb := string(argv[0]); verb {
 	case "eval", "flushdb":
 		return w.parseStatement(line)

@@ -121,6 +121,10 @@ var serialMixes = []serialMix{
 		"mset K X L Y", "set K X", "get K", "get K | get K", "mget K L", "rename K L", "setrange K 0 N", "setrange K 40000 N",
 		"copy K L replace", "del K", "open : strlen K , getrange K 0 9 , append L N"},
 		configure: func(c *step.Config) { c.LargeBytes = min(c.LargeBytes, 64*wire.LargeValue) }},
+	{name: "empty values", worlds: 6, faults: []string{"crash", "crash with a server"}, reads: serialGet, clients: []string{
+		"mset K '' L N", "mset K N L ''", "set K ''", "copy K L replace", "del K L", "mget K L"}},
+	{name: "groups of several rows", worlds: 1, faults: serialCuts, reads: serialGet, clients: []string{
+		"mset K Z a Z b Z c Z d Z e Z f Z g Z h Z L N", "mset K N L N", "strlen K ; strlen L"}},
 	{name: "unread replies", worlds: 8, setup: "set big X", reads: serialGet, configure: limitToOneReply,
 		slowReaders: []string{"get big", "get big > get big"}, clients: []string{
 			"incr K ; get big", "incr K ; get big", "incr K ; get big | incr L", "incr L | incr K ; get big",

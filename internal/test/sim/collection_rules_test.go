@@ -29,6 +29,7 @@ var ruleChecks = []ruleCheck{
 	{"MIGRATE waits for the group that it has read", exportBeforeCommit, []planted.Bug{"ExportSeesUnsynced"}},
 	{"a write does not survive without the group before it", writeBeforeCommit, []planted.Bug{"WritePassesStaged", "WritePassesRead"}},
 	{"no record is sent before its commit point", crashBeforeCommit, []planted.Bug{"SentBeforeCommit"}},
+	{"a restart keeps the values of a group row", crashAfterCommit, []planted.Bug{"EmptyValueNotRestored"}},
 	{"a read of the replicas waits for a pending write", queryBeforeCommit, []planted.Bug{"RepairPassesCommit"}},
 	{"a server that connects empties the cache", surfaceBehindCache, []planted.Bug{"CacheOutlivesConnect"}},
 	{"late correction sees cached reads", loseCachedRecord, []planted.Bug{"CacheNeverChecked"}},

@@ -129,6 +129,29 @@ func crashBeforeCommit() error {
 	return x.checkUndone()
 }
 
+// crashAfterCommit leaves a group with an empty string only in the journal.
+func crashAfterCommit() error {
+	x := newCachingWorld()
+	defer x.Close()
+	for _, s := range x.Servers {
+		s.HoldIn = true
+	}
+	x.send("mset a '' b 1")
+	x.Settle()
+	x.Router.Kill()
+	for _, s := range x.Servers {
+		s.Kill()
+		s.Release()
+		must(s.Start())
+	}
+	must(x.Router.Start())
+	x.Pass(500)
+	if r := x.do("get a"); r.Code != command.Bulk {
+		return fmt.Errorf("get a: %+v, want the empty string", r)
+	}
+	return x.checkInteger("incrby b 0", 1)
+}
+
 // queryBeforeCommit starts a round that needs the replicas, which do not have the key's newest record yet.
 func queryBeforeCommit() error {
 	x := newUncommittedWorld("mset c 2 d 2")

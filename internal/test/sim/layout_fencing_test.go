@@ -111,3 +111,38 @@ func TestAdoptionIgnoresForeignLayout(t *testing.T) {
 		s.expect("zero", s.requestIn(0, "get k"))
 	}
 }
+
+// TestFencingEmptiesGroupRows fences a router during a commit. The writes end, so their hints need their own rows.
+func TestFencingEmptiesGroupRows(t *testing.T) {
+	x := newCachingWorld()
+	defer x.Close()
+	plugOnlyWitness := func(only bool) {
+		x.Servers[0].Unplugged, x.Servers[1].Unplugged, x.Servers[2].Unplugged = only, only, !only
+	}
+	x.Router.Kill()
+	restore := x.Router.Snapshot()
+	plugOnlyWitness(true)
+	for range 3 {
+		must(x.Router.Start())
+		x.Pass(1000)
+		x.Router.Kill()
+	}
+	restore(x.Router)
+	plugOnlyWitness(false)
+	must(x.Router.Start())
+	x.Pass(3000)
+
+	x.Router.HoldSync = true
+	x.send("mset a 1 b 1 c 1 d 1 e 1 f 1 g 1 h 1 i 1 j 1 k 1 l 1")
+	x.Settle()
+	if x.Router.core.GroupedHints() == 0 {
+		t.Fatal("no hint is in a group row")
+	}
+	fenced := false
+	x.OnEvent = func(e step.Event) { fenced = fenced || e.Kind == step.EventFenced }
+	x.Servers[2].Unplugged = false
+	x.Pass(3000)
+	if grouped := x.Router.core.GroupedHints(); !fenced || grouped > 0 {
+		t.Errorf("fenced is %v, and %d hints are in group rows", fenced, grouped)
+	}
+}

@@ -94,8 +94,7 @@ func (j *Journal) markBeforeCommit(t *group) error {
 // applyAndMarkLocked applies a step on a group member, and raises the format file if the step has a
 // rows.LevelKey. After a crash in between, an earlier release still refuses to lead, because it does
 // not know that row.
-func (j *Journal) applyAndMarkLocked(a *routers.Applied) error {
-	step := a.Step.Join(positionRowBytes)
+func (j *Journal) applyAndMarkLocked(a *routers.Applied, step []byte) error {
 	raises := j.Level() < kv.NewestLevel && bytes.Contains(step, []byte(rows.LevelPrefix)) // or a client's value does
 	if err := j.storeStepLocked(a, step); err != nil || !raises {
 		return err

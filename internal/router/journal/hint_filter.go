@@ -84,17 +84,26 @@ func (f *hintFilter) addBatch(batch *pebble.Batch) {
 	}
 }
 
+// rebuild fills the filter with one scan for each kind of row, unless there is a backlog.
+func (f *hintFilter) rebuild(db *pebble.DB) {
+	for i, kind := range [...]byte{rows.EntryRows, rows.ValueRows} {
+		absent := scanAbsentBits(db, []byte{corePrefix, kind}, []byte{corePrefix, kind + 1})
+		for p := range f.blocks[i] {
+			f.blocks[i][p] = filterBlock{absent, rechecksPerScan}
+		}
+	}
+	f.lastGroup = findLastGroup(db)
+}
+
 // recheckKey is mayContain for a key that is probably a false positive. It sometimes rebuilds the key's block.
 func (f *hintFilter) recheckKey(db *pebble.DB, key []byte) bool {
-	if isGroupRow(key) && len(f.lastGroup) == 0 {
-		f.lastGroup = findLastGroup(db)
-	}
 	if !isHint(key) {
-		return f.mayContain(key)
+		return true
 	}
 	block := f.findBlock(key)
 	if block.skips--; block.skips < 0 {
-		*block = filterBlock{block.absent | scanAbsentBits(db, key[:hintPrefixBytes]), rechecksPerScan}
+		end := binary.BigEndian.AppendUint32(nil, binary.BigEndian.Uint32(key)+1)
+		*block = filterBlock{block.absent | scanAbsentBits(db, key[:hintPrefixBytes], end), rechecksPerScan}
 	}
 	return f.mayContain(key)
 }
@@ -115,10 +124,9 @@ func findLastGroup(db *pebble.DB) []byte {
 	return bytes.Clone(groupsFrom)
 }
 
-// scanAbsentBits returns the bits that no key with the prefix hashes to, or 0 if the scan is incomplete.
-func scanAbsentBits(db *pebble.DB, prefix []byte) uint64 {
-	end := binary.BigEndian.AppendUint32(nil, binary.BigEndian.Uint32(prefix)+1)
-	it, err := db.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: end})
+// scanAbsentBits returns the bits that no key in [from, end) hashes to, or 0 if the scan is incomplete.
+func scanAbsentBits(db *pebble.DB, from, end []byte) uint64 {
+	it, err := db.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: end})
 	if err != nil {
 		return 0
 	}

@@ -123,7 +123,7 @@ func TestCrashWithinLargeLogWrite(t *testing.T) {
 	const entries, committed = 6, 3
 	save := routers.Save{Hard: &pb.HardState{Term: new(uint64(1)), Commit: new(uint64(committed))}, Sync: true}
 	for n := range uint64(entries) {
-		save.Entries = append(save.Entries, &pb.Entry{Term: save.Hard.Term, Index: new(n + 1), Data: make([]byte, routers.MaxChunkBytes)})
+		save.Entries = append(save.Entries, &pb.Entry{Term: save.Hard.Term, Index: new(n + 1), Data: make([]byte, minMemTable)})
 	}
 	mem := vfs.NewCrashableMem()
 	var armed atomic.Bool

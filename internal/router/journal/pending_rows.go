@@ -23,15 +23,67 @@ import (
 //  2. Readers use only Pebble, after a flush.
 type pendingRows struct {
 	sync.Mutex
-	rows        map[string][]byte // nil deletes a row; keys and values point into log entries, which are immutable
-	at          routers.Position  // of the latest step
-	bytes       int               // size of the steps since the last flush; 0 if there are none
+	unflushed
+	at          routers.Position // of the latest step
 	stored      hintFilter
 	storedIndex uint64 // a lower bound of the position in Pebble
 }
 
+// unflushed is the effect of the steps since the last flush.
+type unflushed struct {
+	rows        map[string]pendingRow
+	bytes       int // size of the steps, without the data of joined ones; 0 if there are no steps
+	joinedBytes int // size of the joined steps
+	pinnedBytes int // the part of joinedBytes that rows point into
+}
+
+// pendingRow is the latest change of a row. Its key and value point into a log entry, which is immutable, or
+// into a joined step.
+type pendingRow struct {
+	value  []byte // nil deletes the row
+	joined *joinedStep
+}
+
+// joinedStep is the copy of a step of several chunks. Its memory is free once no row points into it.
+type joinedStep struct{ bytes, rows int }
+
+// setRow replaces the change of a row.
+func (u *unflushed) setRow(name string, row pendingRow) {
+	u.addPins(u.rows[name].joined, -1)
+	u.addPins(row.joined, +1)
+	u.rows[name] = row
+}
+
+// dropRow forgets the change of a row.
+func (u *unflushed) dropRow(name string) {
+	u.addPins(u.rows[name].joined, -1)
+	delete(u.rows, name)
+}
+
+// addPins changes the number of rows that point into s, which may be nil.
+func (u *unflushed) addPins(s *joinedStep, rows int) {
+	if s == nil {
+		return
+	}
+	if s.rows == 0 {
+		u.pinnedBytes += s.bytes
+	}
+	if s.rows += rows; s.rows == 0 {
+		u.pinnedBytes -= s.bytes
+	}
+}
+
+// needsFlush reports whether the steps take too much memory, now or when a restart loads them from the log.
+func (u *unflushed) needsFlush(memTable int) bool {
+	return u.bytes+len(u.rows)*pendingOverhead >= memTable/2 || u.pinnedBytes > memTable ||
+		u.joinedBytes > maxReplayedTables*memTable
+}
+
 // pendingOverhead is about the memory of one row in the map, or of one log entry beside its data.
 const pendingOverhead = 96
+
+// maxReplayedTables limits the joined steps that a restart applies again, in memtables.
+const maxReplayedTables = 4
 
 // isDeferrable reports whether a valid step changes only single hints, group rows and the servers' apply sequences.
 func isDeferrable(step []byte) bool {
@@ -47,27 +99,33 @@ func isDeferrable(step []byte) bool {
 	return len(step) > batchrepr.HeaderLen
 }
 
-// deferStepLocked applies a deferrable step to the pending rows. It flushes them once they take half as much
-// memory as a memtable.
-func (j *Journal) deferStepLocked(step []byte, at routers.Position) error {
+// deferStepLocked applies a deferrable step, which has the bytes of a.Step, to the pending rows.
+func (j *Journal) deferStepLocked(a *routers.Applied, step []byte) error {
 	p := &j.pending
 	if p.rows == nil {
-		p.rows = map[string][]byte{}
+		p.rows = map[string]pendingRow{}
+	}
+	var joined *joinedStep
+	if len(a.Step) > 1 {
+		joined = &joinedStep{bytes: len(step)}
+		p.joinedBytes += len(step)
+	} else {
+		p.bytes += len(step)
 	}
 	for r := batchrepr.Read(step); len(r) > 0; {
 		kind, key, value, _, _ := r.Next()
 		name := unsafe.String(&key[0], len(key))
 		switch {
 		case kind == pebble.InternalKeyKindSet:
-			p.rows[name] = value // not nil, even if it is empty
-		case !p.stored.mayContain(key), p.rows[name] != nil && !p.stored.recheckKey(j.db, key):
-			delete(p.rows, name)
+			p.setRow(name, pendingRow{value, joined}) // not nil, even if it is empty
+		case !p.stored.mayContain(key), p.rows[name].value != nil && !p.stored.recheckKey(j.db, key):
+			p.dropRow(name)
 		default:
-			p.rows[name] = nil
+			p.setRow(name, pendingRow{nil, joined})
 		}
 	}
-	p.at, p.bytes = at, p.bytes+len(step)+pendingOverhead
-	if p.bytes+len(p.rows)*pendingOverhead < int(j.memTable/2) {
+	p.at, p.bytes = a.At, p.bytes+pendingOverhead
+	if !p.needsFlush(int(j.memTable)) {
 		return nil
 	}
 	return j.flushPendingLocked()
@@ -91,16 +149,16 @@ func (j *Journal) flushPendingLocked() error {
 	if p.bytes == 0 {
 		return nil
 	}
-	batch := j.db.NewBatch()
+	batch := j.db.NewBatchWithSize(p.pinnedBytes + p.bytes)
 	defer batch.Close()
-	for key, value := range p.rows {
-		if value == nil {
+	for key, row := range p.rows {
+		if row.value == nil {
 			_ = batch.Delete([]byte(key), nil) // fails only for indexed batches
 		} else {
-			_ = batch.Set([]byte(key), value, nil)
+			_ = batch.Set([]byte(key), row.value, nil)
 		}
 	}
-	p.rows, p.bytes = nil, 0
+	p.unflushed = unflushed{}
 	return j.storeRowsLocked(batch, &p.at)
 }
 

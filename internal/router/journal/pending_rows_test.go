@@ -59,10 +59,14 @@ func (r *hintRun) commitBatch(cut uint64) {
 }
 
 func (r *hintRun) commitStep(step []byte, cut uint64) error {
-	r.index++
 	chunks := routers.SplitStep(step, routers.MaxChunkBytes)
+	var entries []*pb.Entry
+	for _, chunk := range chunks {
+		r.index++
+		entries = append(entries, &pb.Entry{Index: new(r.index), Data: chunk})
+	}
 	return r.j.Write(&routers.Write{
-		Save:    routers.Save{Entries: []*pb.Entry{{Index: new(r.index), Data: chunks[0]}}, Cut: cut, Sync: true},
+		Save:    routers.Save{Entries: entries, Cut: cut, Sync: true},
 		Applied: []routers.Applied{{Step: chunks, At: routers.Position{Index: r.index}}},
 	})
 }
@@ -156,6 +160,8 @@ func TestPendingRowsSurviveACrashAnywhere(t *testing.T) {
 
 func TestPendingRowsMatchTheModel(t *testing.T) {
 	r, random := newHintRun(t, vfs.NewMem()), rand.New(rand.NewPCG(3, 4))
+	_, err := r.j.Join(0, 1)
+	require.NoError(t, err)
 	for range 3000 {
 		r.changeRandomRows(random)
 		if r.commitBatch(0); random.IntN(10) == 0 {
@@ -196,6 +202,8 @@ func TestSnapshotOfPendingRows(t *testing.T) {
 // A group row that is deleted in memory causes no write to Pebble, also after an earlier one has reached it.
 func TestGroupRowsStayInMemory(t *testing.T) {
 	r := newHintRun(t, vfs.NewMem())
+	_, err := r.j.Join(0, 1)
+	require.NoError(t, err)
 	r.setRow(makeGroupKey(1), "stored")
 	r.commitBatch(0)
 	checkRows(t, r.j, r.rows)
@@ -211,6 +219,46 @@ func TestGroupRowsStayInMemory(t *testing.T) {
 	r.deleteRow(makeGroupKey(1))
 	r.commitBatch(0)
 	checkRows(t, r.j, nil)
+}
+
+// The values of a step of several chunks stay out of Pebble if they are soon deleted. Their memory is limited, and so
+// is the log that a restart applies again.
+func TestPendingRowsOfSplitSteps(t *testing.T) {
+	const stepsPerTable = 4
+	r, value := newHintRun(t, vfs.NewMem()), strings.Repeat("v", minMemTable/stepsPerTable-1000)
+	_, err := r.j.Join(0, 1)
+	require.NoError(t, err)
+	countStepsUntilFlush := func(write func(n int)) (n int) {
+		for before := r.j.pending.storedIndex; r.j.pending.storedIndex == before && n < 100; n++ {
+			write(n)
+			r.commitBatch(0)
+		}
+		checkRows(t, r.j, r.rows)
+		return n
+	}
+	replace := func(n int) {
+		r.deleteRow(makeHintKey(n))
+		r.setRow(makeHintKey(n+1), value)
+	}
+	require.Equal(t, countStepsUntilFlush(replace), maxReplayedTables*stepsPerTable+1)
+	// A small row keeps its whole step in memory.
+	leaveSmallRow := func(n int) {
+		r.setRow(makeHintKey(0), value)
+		r.setRow(makeHintKey(n+1), "small")
+	}
+	require.Equal(t, countStepsUntilFlush(leaveSmallRow), stepsPerTable+1)
+}
+
+// After a start, the deletion of a hint that Pebble never had needs neither a scan nor a tombstone.
+func TestFilterIsCompleteAfterJoin(t *testing.T) {
+	r := newHintRun(t, vfs.NewMem())
+	r.setRow(makeHintKey(0), "stored")
+	r.commitBatch(0)
+	checkRows(t, r.j, r.rows)
+	_, err := r.j.Join(0, 1)
+	require.NoError(t, err)
+	require.Equal(t, r.j.pending.stored.mayContain(prefixKey(makeHintKey(0))), true)
+	require.Equal(t, r.j.pending.stored.mayContain(prefixKey(makeHintKey(1))), false)
 }
 
 // While a server is down, hints move to Pebble. After the backlog has drained, they stay in memory again.

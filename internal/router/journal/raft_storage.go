@@ -77,6 +77,7 @@ func (j *Journal) Join(number int, random uint64) (s routers.Stored, err error) 
 			return fmt.Errorf("it belongs to router %d, but --member is %d", s.ID.Number(), number)
 		}
 		j.removeStaged()
+		j.pending.stored.rebuild(j.db)
 		if j.seen = s.Seen; len(s.Log) > 0 {
 			j.logStart, j.logEnd = s.Log[0].GetIndex(), s.Log[len(s.Log)-1].GetIndex()+1
 		}
@@ -271,13 +272,18 @@ const positionRowBytes = 256
 func (j *Journal) applyStep(a *routers.Applied) error {
 	j.pending.Lock()
 	defer j.pending.Unlock()
-	if step := a.Step.Single(); isDeferrable(step) {
-		return j.deferStepLocked(step, a.At)
+	step := a.Step.Single()
+	if isDeferrable(step) {
+		return j.deferStepLocked(a, step)
+	}
+	step = a.Step.Join(positionRowBytes)
+	if len(a.Step) > 1 && len(step) <= int(j.memTable) && isDeferrable(step) {
+		return j.deferStepLocked(a, step)
 	}
 	if err := j.flushPendingLocked(); err != nil {
 		return err
 	}
-	return j.applyAndMarkLocked(a)
+	return j.applyAndMarkLocked(a, step)
 }
 
 func (j *Journal) storeStepLocked(a *routers.Applied, step []byte) error {

@@ -91,7 +91,7 @@ func (j *Journal) installSnapshot(s *routers.Install) error {
 	}
 	j.pending.Lock()
 	defer j.pending.Unlock()
-	j.pending.rows, j.pending.bytes, j.pending.stored = nil, 0, hintFilter{}
+	j.pending.unflushed, j.pending.stored = unflushed{}, hintFilter{}
 	all := pebble.KeyRange{Start: []byte{ownPrefix}, End: []byte{memberPrefix}}
 	if _, err := j.db.IngestAndExcise(context.Background(), []string{j.stagedPath(s.Staged)}, nil, nil, all); err != nil {
 		return err
@@ -105,5 +105,6 @@ func (j *Journal) installSnapshot(s *routers.Install) error {
 	j.identity = id
 	j.mu.Unlock()
 	j.readTimes()
+	j.pending.stored.rebuild(j.db)
 	return j.markFormat()
 }

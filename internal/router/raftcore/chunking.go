@@ -10,8 +10,9 @@ const (
 	chunkStub // never stored or sent: see Stub
 )
 
-// MaxChunkBytes is the size limit of a chunk. It bounds the size of messages.
-const MaxChunkBytes = 1 << 20
+// MaxChunkBytes is the size limit of a chunk. It bounds the size of messages. The connections and Pebble reuse their
+// buffers for entries of this size, but would allocate several for each entry of a megabyte.
+const MaxChunkBytes = 128 << 10
 
 // Chunks is a step as the payloads of consecutive log entries. The driver splits and joins steps, because
 // the state machine would miss heartbeats while it copies a large one.

@@ -35,6 +35,7 @@ type Member struct {
 	node      *raft.RawNode
 	disk      disk
 	assembler stepAssembler
+	lastLarge uint64 // the index of the latest large step that was applied
 
 	peers             [Members]peer
 	seen              [Members]Incarnation
@@ -75,12 +76,15 @@ func New(cfg Config, s Stored) *Member {
 	return m
 }
 
+// windowBytes limits the entries in flight to a follower, and those that one Ready applies.
+const windowBytes = 16 << 20
+
 func (m *Member) initRaft(s *Stored) {
 	m.log = newLog(s, &m.at)
 	node, err := raft.NewRawNode(&raft.Config{
 		ID: uint64(m.incarnation.ID), ElectionTick: m.cfg.FailoverTicks, HeartbeatTick: 1, Storage: m.log, Applied: m.at.Index,
-		MaxSizePerMsg: MaxChunkBytes, MaxInflightMsgs: 64, MaxInflightBytes: 16 * MaxChunkBytes,
-		MaxCommittedSizePerReady: 16 * MaxChunkBytes, AsyncStorageWrites: true,
+		MaxSizePerMsg: MaxChunkBytes, MaxInflightMsgs: windowBytes / MaxChunkBytes, MaxInflightBytes: windowBytes,
+		MaxCommittedSizePerReady: windowBytes, AsyncStorageWrites: true,
 		CheckQuorum: true, PreVote: true, StepDownOnRemoval: true, DisableProposalForwarding: true, Logger: discardLogger{},
 	})
 	if err != nil {
@@ -338,6 +342,9 @@ func (m *Member) applyEntry(entry *pb.Entry) {
 		var done bool
 		if step, done = m.assembler.addChunk(entry.GetData()); !done {
 			return
+		}
+		if len(step) > 1 && step.Size() >= m.cfg.LogBytes/largeStepShare {
+			m.lastLarge = entry.GetIndex()
 		}
 		if entry.GetTerm() == m.term {
 			w.synced, m.pendingSteps = m.pendingSteps[0], m.pendingSteps[1:]

@@ -17,6 +17,10 @@ const (
 	snapshotAckTicks = 20
 	// commonLogShare divides Config.LogBytes into the size at which entries that no member needs are dropped.
 	commonLogShare = 16
+	// A step is large from 1/largeStepShare of Config.LogBytes on.
+	largeStepShare = 64
+	// minLogBytes is how much log a full disk retains.
+	minLogBytes = 1 << 20
 )
 
 // replication is the leader's state for one connected follower, beside raft's own.
@@ -132,12 +136,18 @@ func (m *Member) queueSnapshot(msg *pb.Message) {
 // logLimit returns the size at which the log is compacted. On a small disk the log gets a quarter of the
 // free space, so that most of it is left to the rows.
 func (m *Member) logLimit() int {
-	return int(min(int64(m.cfg.LogBytes), m.disk.freeBytes/4+int64(m.log.bytesAfter(0))/4+MaxChunkBytes))
+	return int(min(int64(m.cfg.LogBytes), m.disk.freeBytes/4+int64(m.log.bytesAfter(0))/4+minLogBytes))
 }
 
 // dropCommonLog discards the entries that all members have applied, and returns like compactLog. Pebble then
 // drops most entries from its memtable, instead of writing them a second time.
+//
+// A log with a large step waits for its limit instead. Its entries soon leave the memtable anyway, and each cut makes
+// the journal store the values that it would otherwise delete in memory.
 func (m *Member) dropCommonLog() (cut uint64) {
+	if m.lastLarge > m.log.base {
+		return 0
+	}
 	a, b := m.others()
 	cut = min(m.disk.applied, m.peers[a].status.Applied, m.peers[b].status.Applied)
 	if cut <= m.log.base || m.log.bytesAfter(0)-m.log.bytesAfter(cut) < m.cfg.LogBytes/commonLogShare {

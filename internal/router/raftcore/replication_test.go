@@ -53,3 +53,17 @@ func TestLogIsRetainedOnlyWhileAMemberNeedsIt(t *testing.T) {
 		}
 	}
 }
+
+func TestLogOfLargeStepsIsCutOnlyAtItsLimit(t *testing.T) {
+	w := newGroup(t)
+	lead, step := w.leader(), strings.Repeat("x", w.cfg.LogBytes/3)
+	countEntriesAfter := func(step string) int {
+		w.write(lead, step)
+		w.advance(5)
+		return len(w.disks[lead].Log)
+	}
+	one, two := countEntriesAfter(step), countEntriesAfter(step)
+	if three := countEntriesAfter(step); two <= one || three >= two {
+		t.Errorf("the log has %d, %d and %d entries after steps of a third of its limit", one, two, three)
+	}
+}

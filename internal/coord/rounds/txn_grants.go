@@ -85,6 +85,7 @@ type grantPass struct {
 	behindScript  bool // it may do so for a minute
 	relocking     bool // one was recalled, and will ask for the free memory once it has its keys
 	releaseIsNear bool // one is about to release its memory, so a preemption would only discard work
+	bulkIsNear    bool // a bulk transaction is about to commit
 
 	waiting map[step.ConnID]bool // the clients of those that still wait
 }
@@ -110,6 +111,7 @@ func (c *Txns) grantMemory() {
 		}
 		earlier.relocking = earlier.relocking || c.isRelocking(t)
 		earlier.releaseIsNear = earlier.releaseIsNear || t.releasesGrantSoon()
+		earlier.bulkIsNear = earlier.bulkIsNear || t.memory.bulk && t.releasesGrantSoon()
 	}
 }
 
@@ -118,13 +120,13 @@ func (c *Txns) grantMemory() {
 func (c *Txns) isDue(t *Txn, earlier *grantPass) bool {
 	modest := t.memory.wanted <= t.memory.limit/modestShare
 	switch {
-	case c.awaitsClients(t, earlier):
+	case c.awaitsClients(t, earlier), c.awaitsBulk(t, earlier):
 		return false
 	case c.mayBlockAllGranted(t) && c.fitsBudget(t):
 		return true
 	case earlier.blocked:
 		return modest && earlier.behindScript && c.hasRoomFor(t)
-	case earlier.relocking && !modest && !c.holdsWantedKeys(t):
+	case earlier.relocking && (!modest || t.memory.bulk) && !c.holdsWantedKeys(t):
 		return false
 	case c.hasRoomFor(t):
 		return true

@@ -49,6 +49,9 @@ type txnMemory struct {
 	dropped int64 // values that its commands need, and that did not fit
 	large   bool  // it uses a large value or page, or builds a large reply: see reply_memory.go
 
+	written int64 // the values that the run has written
+	bulk    bool  // a run has written Config.MinBulkBytes: see txn_bulk.go
+
 	charged int64 // its part of Work.TxnBytes, which does not shrink while it runs
 	granted int64 // what it may use as a large transaction; 0 if it is not one
 	wanted  int64 // the grant for which it waits, or 0
@@ -204,7 +207,7 @@ func (c *Txns) ensureMemory(t *Txn, extra int64) {
 	if bytes <= m.granted {
 		return
 	}
-	switch waits := c.mustAwaitLargeMemory(t, bytes); {
+	switch waits := c.mustAwaitLargeMemory(t, bytes) || c.mustQueueAsBulk(t); {
 	case !waits && bytes <= m.limit/smallShare && c.tryCharge(t, bytes):
 	case !waits && !t.inLongRun() && bytes <= m.limit/modestShare && c.tryChargeUngranted(t, bytes): // so it needs no long run
 	case bytes > m.limit:

@@ -30,6 +30,8 @@ type Thresholds struct {
 	MaxPageWaits int
 	// MinKeyWaits is the number of waits for keys before a long run looks ahead.
 	MinKeyWaits int
+	// MinBulkBytes is the size of the written values from which transactions use a replicated journal one at a time.
+	MinBulkBytes int64
 
 	// MaxQueuedPages is the number of pages queued for deletion at which the search for more garbage waits.
 	// The minimum is 2.
@@ -49,6 +51,7 @@ func defaultThresholds() Thresholds {
 		MaxStepWork: 500_000, MaxPendingWrites: 4096, MaxNarrowQueues: 1 << 14, WideChains: 1 << 20,
 		MinFilterKeys: 256, ListPageKeys: 4096,
 		MaxScannedKeys: 128, MaxTxnWindow: 1024, MaxExtensions: 4, MaxPageWaits: 8, MinKeyWaits: 8,
+		MinBulkBytes:   2 << 20,
 		MaxQueuedPages: 4096, MaxDeferredPages: 1 << 14, MaxMarkers: 1 << 17, MaxOpenSnapshots: 32,
 	}
 }

@@ -25,6 +25,7 @@ func DrawThresholds(rng *rand.Rand) step.Thresholds {
 	lowerSometimes(rng, &t.MaxDeferredPages, 1, 8)
 	lowerSometimes(rng, &t.MaxMarkers, 1, 2)
 	lowerSometimes(rng, &t.MaxOpenSnapshots, 1)
+	lowerSometimes(rng, &t.MinBulkBytes, 1, 400, 10_000)
 	return t
 }
 

@@ -140,7 +140,6 @@ func TestEmptyTablesAreRemoved(t *testing.T) {
 	}
 }
 
-// TestSize checks that Size is within 20% of the real heap usage. docs/scaling.md quotes the figure.
 func TestHasCollections(t *testing.T) {
 	var d Directory
 	const p, db = kv.Partition(77), kv.DB(1)
@@ -169,6 +168,7 @@ func TestHasCollections(t *testing.T) {
 	}
 }
 
+// TestSize checks that Size is within 20% of the real heap usage. docs/scaling.md quotes the figure.
 func TestSize(t *testing.T) {
 	const records = 400_000
 	var d Directory

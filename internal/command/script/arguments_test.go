@@ -3,6 +3,7 @@ package script
 import (
 	"bytes"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -48,4 +49,15 @@ func TestRunReusesMemoryOfEarlierRun(t *testing.T) {
 	if n := testing.AllocsPerRun(10, func() { call.Run(store) }); n > tablesAndStatistics {
 		t.Errorf("a run of 100 commands makes %v allocations", n)
 	}
+}
+
+// No budget counts the workspace, so it must not keep the long arguments of a call that a limit has interrupted.
+func TestWorkspaceKeepsNoArguments(t *testing.T) {
+	source := `local s = string.rep('x', 100000) redis.call('rpush', 'list'` + strings.Repeat(", s", 30) + ")"
+	store := &meteredStore{budget: 2 << 20}
+	_, rejection := newCall(t, source).Run(store)
+	require.Equal(t, strings.Contains(rejection, "--transaction-budget"), true)
+
+	kept := store.workspace.(*execution).args.list
+	require.Equal(t, len(bytes.Join(kept[:cap(kept)], nil)), 0)
 }

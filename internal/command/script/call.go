@@ -135,6 +135,7 @@ func (c *Call) newExecution(store command.Store) *execution {
 // release clears the state of a run that has ended, and leaves its memory to the next.
 func (r *execution) release() {
 	kept, args := r.store.Workspace(), r.args
+	clear(args.list) // a limit or a restart may have interrupted commandArgs
 	*r = execution{}
 	r.args, *kept = args, r
 }

@@ -41,7 +41,7 @@ func cpuFlags(s *settings) *flag.FlagSet {
 	return f
 }
 
-// compareCPU prints the CPU time of both layouts relative to the build of -also. It fails if a group takes clearly more.
+// compareCPU prints the CPU time of both layouts relative to the build of -also. It fails after a clear regression.
 func compareCPU(ctx context.Context, s *settings, kinds []targets.Kind, dir string) error {
 	if len(s.also) != 1 {
 		return errors.New("name one build to compare with: -also NAME=DIR")

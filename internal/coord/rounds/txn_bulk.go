@@ -5,7 +5,7 @@ import "slices"
 // A replicated journal commits one step at a time, and a small transaction waits for the step in flight and then for
 // its own. So that at most one of the two is long, bulk transactions, which write megabytes, take turns: each waits in
 // the queue for grants until the commit group of the one before has replied. Like any run in that queue, it gives up
-// the keys that others want.
+// the keys that others want, unless a later request of its client has started.
 
 // countWritten adds to the size of the values that t's run has written.
 func (c *Txns) countWritten(t *Txn, bytes int64) {
@@ -43,4 +43,11 @@ func (c *Txns) mustQueueAsBulk(t *Txn) bool {
 func (c *Txns) awaitsBulk(t *Txn, earlier *grantPass) bool {
 	hadTurn := t.memory.request.recalls > 0
 	return t.memory.bulk && !hadTurn && (c.Work.followsBulk() || earlier.bulkIsNear)
+}
+
+// discountTurn keeps the wait for another bulk transaction out of the waits for memory, since no budget shortens it.
+func (c *Txns) discountTurn(t *Txn, earlier *grantPass) {
+	if c.awaitsBulk(t, earlier) {
+		t.memory.request.since = c.Time.LastMono
+	}
 }

@@ -106,6 +106,7 @@ func (c *Txns) grantMemory() {
 		case c.isDue(t, &earlier):
 			c.grant(t)
 		default:
+			c.discountTurn(t, &earlier)
 			earlier.addWaiting(t)
 			c.freeWantedKeys(t)
 		}

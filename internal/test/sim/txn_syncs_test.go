@@ -94,6 +94,13 @@ func TestBulkTransactionsTakeTurns(t *testing.T) {
 	const bulkClients = 3
 	s := newHarness(t, func(c *step.Config) { c.ReplicatedJournal, c.MinBulkBytes = true, 1000 })
 	s.Router.HoldSync = true
+	s.OnStep = func(e *step.Effects) {
+		for _, wait := range e.MemoryWaits {
+			if millis := wait.Nanos / 1e6; millis > step.TickInterval {
+				t.Errorf("a turn counts as a wait of %d ms for memory", millis)
+			}
+		}
+	}
 	var bulk []uint64
 	for n := range bulkClients {
 		s.conn++

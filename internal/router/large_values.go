@@ -36,6 +36,9 @@ func (ct *clientTable) Freed(bytes int) {
 	}
 }
 
+// AwaitsMemory implements respserver.Engine.
+func (ct *clientTable) AwaitsMemory() bool { return ct.large.awaited.Load() }
+
 // setAwaited records after each step whether operations wait for memory.
 func (n *largeValueEvents) setAwaited(awaited bool) {
 	if awaited != n.awaited.Load() {

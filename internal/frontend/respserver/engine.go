@@ -25,6 +25,10 @@ type Engine interface {
 	// Freed reports that bytes of values passed by reference (step.Reply.Value) were written or dropped. It
 	// takes no lock that is held during calls to Replies, so it may be called anywhere.
 	Freed(bytes int)
+
+	// AwaitsMemory reports whether the core's latest step has left work waiting for memory that Freed may provide.
+	// It takes no lock.
+	AwaitsMemory() bool
 }
 
 // Replies is the Engine's view of a client connection.

@@ -30,6 +30,7 @@ type mapEngine struct {
 	arrived chan struct{} // a token for each request while held
 
 	confirmedJobs atomic.Int64
+	awaitsMemory  atomic.Bool
 }
 
 type heldReply struct {
@@ -54,6 +55,8 @@ func (e *mapEngine) Attach(r Replies) step.ConnID {
 }
 
 func (e *mapEngine) Freed(int) {}
+
+func (e *mapEngine) AwaitsMemory() bool { return e.awaitsMemory.Load() }
 
 func (e *mapEngine) Wake() {}
 

@@ -66,6 +66,8 @@ func (e *modelEngine) Detach(id step.ConnID) {
 func (*modelEngine) Wake()     {}
 func (*modelEngine) Freed(int) {}
 
+func (*modelEngine) AwaitsMemory() bool { return false }
+
 func (e *modelEngine) findWaiter(id step.ConnID) int {
 	return slices.IndexFunc(e.waiters, func(r step.Reply) bool { return r.Conn == id })
 }

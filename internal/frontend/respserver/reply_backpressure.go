@@ -76,10 +76,11 @@ func (a *replyBudget) retainedCharge(charged int64) int64 {
 // overHalf reports whether more than half of the budget is used.
 func (a *replyBudget) overHalf() bool { return a.unused(a.used.Load()) < a.limit/2 }
 
-// underPressure reports whether the memory held by stalled clients is needed for others.
-func (a *replyBudget) underPressure() bool {
-	return a.used.Load() > a.limit/4*3 || a.lent.Load() > a.lendable/4*3
-}
+// isNearlyFull reports whether more than three quarters of the budget are used.
+func (a *replyBudget) isNearlyFull() bool { return a.unused(a.used.Load()) < a.limit/4 }
+
+// isMostlyLent reports whether clients hold so much of the core's budget that a large value may have to wait for them.
+func (a *replyBudget) isMostlyLent() bool { return a.lent.Load() > a.lendable/4*3 }
 
 // chargeLocked sets the connection's charge to the reply budget.
 func (c *Conn) chargeLocked(now int64) {
@@ -123,6 +124,7 @@ func (c *Conn) growWindowLocked() {
 		want := min(int64(c.unreadRepliesLocked()+wants), int64(c.server.cfg.Limits.ValueWindow))
 		if want > max(c.mu.replyCharge, exemptBytes) {
 			c.mu.replyCharge = c.server.replies.raiseCharge(c.mu.replyCharge, max(2*want, busyCharge))
+			c.mu.lackedWindow = c.mu.lackedWindow || c.mu.replyCharge < want
 		}
 	}
 	c.setWindowLocked()

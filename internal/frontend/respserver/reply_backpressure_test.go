@@ -120,7 +120,15 @@ func TestClientsThatDoNotRead(t *testing.T) {
 // disableReaper leaves the checks of connections to the test.
 func disableReaper(c *Config) { c.reapInterval = time.Hour }
 
-// A client has a second to read its replies under memory pressure, and otherwise a minute.
+// checkStalls runs the checks of the given number of seconds after *now, and advances that.
+func checkStalls(s *Server, now *int64, seconds int) {
+	for range seconds {
+		*now += second
+		s.closeStalled(*now)
+	}
+}
+
+// A client has a second to read its replies once they limit another client's window, and otherwise a minute.
 func TestClientsThatDoNotReadAreDisconnected(t *testing.T) {
 	events := make(chan Event, 100)
 	s, _ := startPort(t, func(c *Config) {
@@ -130,21 +138,90 @@ func TestClientsThatDoNotReadAreDisconnected(t *testing.T) {
 	})
 	const clients = 60 // more clients get closer to the limit
 	startHogs(t, s, clients, 4000, 16<<10)
-	if !s.replies.underPressure() {
+	if !s.replies.isNearlyFull() {
 		t.Fatalf("%d bytes are counted", s.replies.used.Load())
 	}
 	now := monoMillis()
 	s.closeStalled(now)
 	s.closeStalled(now + second - 1)
-	if s.ConnCount() != clients+1 {
+	if countAborted(s) > 0 || s.ConnCount() != clients+1 {
 		t.Fatal("cut off too early")
 	}
+	other := dial(t, s)
 	require.Eventually(t, "the stall check", func() bool { // the kernel may still transfer some bytes
-		now += second
-		s.closeStalled(now)
-		return !s.replies.underPressure()
+		other.send(strings.Repeat("GET k\r\n", 100))
+		for range 2 * 100 {
+			other.line()
+		}
+		checkStalls(s, &now, 1)
+		return !s.replies.isNearlyFull()
 	})
 	wantClosed(t, events, reasonNotReading+reasonPressure)
+}
+
+func countAborted(s *Server) (n int) {
+	for _, c := range s.connections() {
+		if c.aborted.Load() {
+			n++
+		}
+	}
+	return n
+}
+
+// pauseInReply connects a client that stops reading in the middle of a reply above the budgets.
+func pauseInReply(t *testing.T, events chan Event) (*Server, *mapEngine, *Conn) {
+	t.Helper()
+	const size = 12 << 20 // the kernel buffers part of it
+	s, engine := startPort(t, func(c *Config) {
+		disableReaper(c)
+		collectEvents(events)(c)
+		c.Settings.ReplyBytes, c.Settings.Core.LargeBytes, c.Limits.MaxValue = 1<<20, size, size
+	})
+	k := dial(t, s)
+	_ = k.conn.(*net.TCPConn).SetReadBuffer(4 << 10) // otherwise its kernel keeps accepting data
+	k.send(set("k", size) + strings.Repeat("x", size) + "\r\n")
+	k.want("+OK")
+	k.send("GET k\r\n")
+	require.Eventually(t, "a blocked client", func() bool { return areBlocked(s, 1) })
+	return s, engine, s.connections()[0]
+}
+
+// A client may pause in a long reply while no other client waits for the memory.
+func TestPauseInReplyThatDelaysNobody(t *testing.T) {
+	s, _, paused := pauseInReply(t, make(chan Event, 10))
+	other, now := dial(t, s), monoMillis()
+	for range 30 {
+		other.expect("INCRBY n 0", ":0")
+		checkStalls(s, &now, 1)
+	}
+	require.Equal(t, paused.aborted.Load(), false)
+}
+
+// A client that holds the core's memory is disconnected only if the core waits for it, and another client for the core.
+func TestPauseInLentValue(t *testing.T) {
+	events := make(chan Event, 10)
+	s, engine, paused := pauseInReply(t, events)
+	s.replies.lent.Store(s.replies.used.Load()) // mapEngine lends no values
+	other, now := dial(t, s), monoMillis()
+	engine.awaitsMemory.Store(true)
+	checkStalls(s, &now, 10)
+	require.Equal(t, paused.aborted.Load(), false)
+
+	engine.awaitsMemory.Store(false)
+	engine.holdReplies()
+	other.send("INCR n\r\n")
+	<-engine.arrived
+	checkStalls(s, &now, 10)
+	require.Equal(t, paused.aborted.Load(), false)
+
+	engine.awaitsMemory.Store(true)
+	require.Eventually(t, "the stall check", func() bool { // the kernel may still transfer some bytes
+		checkStalls(s, &now, 1)
+		return paused.aborted.Load()
+	})
+	wantClosed(t, events, reasonNotReading+reasonPressure)
+	engine.release()
+	other.want(":1")
 }
 
 // Above the hard limit the largest holders are disconnected immediately, stalled ones first.

@@ -7,8 +7,8 @@ import (
 
 // A client that holds buffer memory must make progress, by reading replies or completing its request.
 // Otherwise it is disconnected after Config.StallTimeout (a minute), or after
-// Config.StallTimeoutUnderPressure (a second) if other clients need the memory. So a stalled client never
-// delays others for long.
+// Config.StallTimeoutUnderPressure (a second) if another client waits for the memory. So a stalled client
+// never delays others for long.
 
 // progress tracks a client's progress. Server.stalls guards it.
 type progress struct {
@@ -38,20 +38,41 @@ func (s *Server) closeStalled(now int64) {
 	defer s.stalls.Unlock()
 	late := now-s.stalls.lastCheck > s.cfg.reapInterval.Milliseconds()*3/2
 	s.stalls.lastCheck = now
-	requests, replies := s.requests.underPressure(), s.replies.underPressure()
+	lacksRequests, lacksReplies := s.requests.underPressure(), false
+	holders := map[*Conn]string{} // the stalled clients that hold replies, with their reasons
 	for _, c := range s.connections() {
 		if late { // the router itself was paused, so no client could make progress
 			c.progress.since = now
 		}
 		st := c.measureStall(now)
-		switch {
+		waits := c.checkReplyWait()
+		switch stalled := st.millis >= s.cfg.StallTimeoutUnderPressure.Milliseconds(); {
 		case st.millis >= s.cfg.StallTimeout.Milliseconds() && !st.inTransaction:
 			c.close(st.reason)
-		case st.millis < s.cfg.StallTimeoutUnderPressure.Milliseconds():
-		case requests && st.requests > 0, replies && st.replies > 0:
+		case stalled && lacksRequests && st.requests > 0:
 			c.close(st.reason + reasonPressure)
+		case stalled && st.replies > 0:
+			holders[c] = st.reason
+		case waits:
+			lacksReplies = true
 		}
 	}
+	if lacksReplies {
+		for c, reason := range holders {
+			c.close(reason + reasonPressure)
+		}
+	}
+}
+
+// checkReplyWait reports whether unread replies delay the client: they have limited its window since the previous
+// call, or it awaits the core while that waits for them. Any of its commands may be queued behind the one that waits.
+func (c *Conn) checkReplyWait() bool {
+	c.mu.Lock()
+	lackedWindow, awaitsCore := c.mu.lackedWindow, c.mu.session.CommandBytes() > 0
+	c.mu.lackedWindow = false
+	c.mu.Unlock()
+	budget, engine := &c.server.replies, c.server.cfg.Engine
+	return lackedWindow && budget.isNearlyFull() || awaitsCore && budget.isMostlyLent() && engine.AwaitsMemory()
 }
 
 // measureStall updates the client's progress, and returns its current stall.

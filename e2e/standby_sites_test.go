@@ -42,8 +42,8 @@ type site struct {
 	restart func()
 }
 
-// listSiteSettings returns the variables of both sites. Containers can't reach the host's loopback interface, so it also
-// serves the bucket on the host's address in Docker's default network.
+// listSiteSettings returns the variables of both sites. Containers can't reach the host's loopback interface, so it
+// also serves the bucket on the host's address in Docker's default network.
 func listSiteSettings(t *testing.T, bucket *s3test.Server) []string {
 	probe := exec.Command("docker", "network", "inspect", "bridge", "--format", "{{(index .IPAM.Config 0).Subnet}}")
 	subnet, err := probe.Output()

@@ -24,7 +24,7 @@ const (
 // A member of a raft group counts as healthy without a leader: Swarm resolves only the names of healthy
 // containers, so the routers could not find each other otherwise. An expired certificate is ignored too:
 // Swarm would restart the router in a loop, and take down the plaintext port as well. So is a standby's
-// lag, which no restart can mend.
+// lag, which no restart can reduce.
 //
 // Check blocks while the process is starting, so the container is neither healthy nor unhealthy however
 // long the volume takes to open, or a standby to load.

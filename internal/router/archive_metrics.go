@@ -8,7 +8,7 @@ import (
 )
 
 var (
-	archiveLate    = newDesc("archive_late", "1 = the archive has no restore point from the last 60 seconds; 0 also without an archive, on a standby or a demoted store, and for up to an hour while the first base, or that after a promotion, runs without errors.")
+	archiveLate    = newDesc("archive_late", "1 = a primary's archive has no restore point from the last 60 seconds. An error-free first base, also after a promotion, may take an hour.")
 	archiveNewest  = newDesc("archive_newest_point_seconds", "Unix time of the newest uploaded restore point; 0 = none.")
 	archiveOldest  = newDesc("archive_oldest_point_seconds", "Unix time of the oldest restore point; 0 = none.")
 	archiveSpool   = newDesc("archive_spool_bytes", "Size of the segments that the archiver has not uploaded yet.")

@@ -19,8 +19,8 @@ var (
 	errNewStandby = errors.New("a standby takes its keys from the archive: use an empty volume, or remove --standby (DS_STANDBY)")
 )
 
-// isReadOnlyStore reports whether the journal in a directory, or one of the servers, has another role than the primary's.
-// It passes over a damaged journal, which the caller reports or has salvaged.
+// isReadOnlyStore reports whether the journal in a directory, or one of the servers, has another role than the
+// primary's. It passes over a damaged journal, which the caller reports or has salvaged.
 func isReadOnlyStore(journalDir string, servers serverFiles) (readOnly bool) {
 	_, _ = journal.Inspect(journalDir, func(key, value []byte) error {
 		if bytes.Equal(key, rows.StandbyKey) {

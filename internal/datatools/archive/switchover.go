@@ -12,8 +12,8 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
-// patience is how long a command outlasts failures, such as a restart of the router.
-const patience = 30 * time.Second
+// progressTimeout is how long a command retries without progress, for example during a restart of the router.
+const progressTimeout = 30 * time.Second
 
 // Refusal is the reason why a store may not change its role.
 type Refusal string
@@ -209,7 +209,7 @@ func (c *Control) run(ctx context.Context, p plan, n needs) (*observation, error
 			progressAt = time.Now()
 		}
 		c.Waiting(m.reason)
-		if time.Since(progressAt) > patience || respclient.Sleep(ctx, cmd.chooseInterval()) != nil {
+		if time.Since(progressAt) > progressTimeout || respclient.Sleep(ctx, cmd.chooseInterval()) != nil {
 			return nil, fmt.Errorf("gave up after %s: %s", time.Since(cmd.began).Round(time.Second), m.explain())
 		}
 	}

@@ -37,7 +37,8 @@ func (r *Router) learnRole(leader *raftnode.State) {
 	}
 }
 
-// hasServedRecently reports whether a leader has served within the time of a failover, and had checked the archive's owner.
+// hasServedRecently reports whether a leader has served within the time of a failover, and had checked the
+// archive's owner.
 func (r *Router) hasServedRecently() bool {
 	at := r.servedAt.Load()
 	return at != nil && time.Since(*at) < r.stateLifetime()

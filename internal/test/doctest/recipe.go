@@ -41,8 +41,8 @@ type Shell struct {
 // Reader does what a recipe asks for.
 type Reader struct {
 	Sites map[string]Shell // by prompt
-	// Actions has what a step describes without a command, by a phrase of the step's first line. An action runs before the
-	// step's commands.
+	// Actions has what a step describes without a command, by a phrase of the step's first line. An action runs before
+	// the step's commands.
 	Actions map[string]func()
 	Logf    func(format string, args ...any)
 }
@@ -183,7 +183,7 @@ var progressPattern = regexp.MustCompile(`(?m)^waiting: .*`)
 // variablePattern matches the parts of an output that differ between runs: times, durations and the archive's location.
 var variablePattern = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+Z|\b(?:\d[\d.]* ?(?:ms|s|m|h))+\b|(?:s3://|\B/)[\w/-]+`)
 
-// matchesOutput compares an output with the page's, in which "…" stands for any text. It ignores how lines are wrapped.
+// matchesOutput compares an output with the page's, in which "…" stands for any text. It ignores line wrapping.
 func matchesOutput(shown, printed string) bool {
 	normalize := func(text string) string {
 		return strings.Join(strings.Fields(variablePattern.ReplaceAllString(text, "*")), " ")

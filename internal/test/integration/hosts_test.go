@@ -74,7 +74,7 @@ func listRisks(r *health.Report) string {
 	return strings.Join(risks, "; ")
 }
 
-// awaitRisks waits until the store is healthy and has the given warnings, and checks how many of them would raise alerts.
+// awaitRisks waits until the store is healthy and has the given warnings, and checks how many would raise alerts.
 func (s *scenario) awaitRisks(risks string, alerts float64) {
 	s.Helper()
 	s.awaitReport("the store is healthy, with the risks: "+risks, func(r *health.Report) bool {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math/rand/v2"
 	"slices"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
 // order is a search strategy: the order in which candidate calls are tried, and a budget of states.
@@ -13,6 +15,9 @@ type order struct {
 	shift   int64 // each call is moved by at most this many positions
 	states  int
 	unread  int // how many unobserved writes with an unknown outcome may take effect; 0: all
+	// spendsUnknown lets a call with an unknown outcome take its turn even if it changes nothing. Otherwise the memo
+	// saves it for later, where it is tried first at every position.
+	spendsUnknown bool
 }
 
 // State budgets. A history that exceeds them in every order is too hard, which counts as a failure.
@@ -25,6 +30,7 @@ const (
 // calls took effect. Where it makes an early wrong choice, another order usually does not.
 var orders = append(append([]order{
 	{states: firstStates, compare: byEnd},
+	{states: otherStates, compare: byArrival, spendsUnknown: true},
 	{states: otherStates, compare: func(a, b *Call) int { return cmp.Compare(a.Began, b.Began) }},
 	{states: otherStates, compare: func(a, b *Call) int { return cmp.Compare(b.Began, a.Began) }},
 	{states: otherStates, compare: func(a, b *Call) int { return cmp.Compare(b.Ended, a.Ended) }},
@@ -39,6 +45,18 @@ var limitedOrders = append([]order{
 }, shifts(16, 2)...)
 
 func byEnd(a, b *Call) int { return cmp.Compare(a.Ended, b.Ended) } // calls with an unknown outcome come last
+
+// byArrival is the order of a backlog that runs completely, including the calls of a client that has disconnected.
+// Flushes overtake it.
+func byArrival(a, b *Call) int {
+	position := func(c *Call) int64 {
+		if c.In.Op == step.OpFlush {
+			return 0
+		}
+		return c.Began
+	}
+	return cmp.Compare(position(a), position(b))
+}
 
 // shifts returns variants of the first order, in which calls with nearly simultaneous replies change
 // places.

@@ -59,7 +59,7 @@ func linearizeWith(orders []order, calls []*Call, maxValue int) verdict {
 	}
 	for _, by := range orders {
 		s.rank, s.memo = by.rank(calls), memo{first: map[xxh3.Uint128]int32{}, maxWork: by.states * stateWork}
-		s.unread = by.unread
+		s.unread, s.spendsUnknown = by.unread, by.spendsUnknown
 		switch {
 		case s.searchFrom(p):
 			return linearizable
@@ -94,6 +94,7 @@ type search struct {
 	produces        [][]string       // by call: the observed values that it may produce
 	producers       map[string]int32 // by observed value: its producers that have not taken effect
 	unread          int              // see order.unread
+	spendsUnknown   bool             // see order.spendsUnknown
 	unobservedTaken int              // number of unobserved writes with an unknown outcome that have taken effect
 }
 
@@ -347,6 +348,10 @@ func (s *search) visit(state *cell) bool {
 	}
 	b, set := s.buf[:0], s.set[:0]
 	for i, w := range s.done {
+		if s.spendsUnknown {
+			b = binary.LittleEndian.AppendUint64(b, w)
+			continue
+		}
 		b = binary.LittleEndian.AppendUint64(b, w&^s.unknown[i])
 		if s.hasUnknown {
 			set = append(set, w&s.unknown[i])

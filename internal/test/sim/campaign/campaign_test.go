@@ -27,6 +27,18 @@ func TestCampaign(t *testing.T) {
 	}
 }
 
+// TestNoFalseAlarms replays seeds in which the store behaves correctly, but in a way that a checker could misjudge.
+func TestNoFalseAlarms(t *testing.T) {
+	for name, seed := range map[string]uint64{
+		"a query starts a background transaction in an idle core":       960019752,
+		"a dump deletes an expired key, and then the clock is set back": 950012360,
+	} {
+		if failure := Run(Draw(seed), nil, false).Failure; failure != nil {
+			t.Errorf("%s: %v", name, failure)
+		}
+	}
+}
+
 // TestSameSeedSameTrace checks determinism, without which failures cannot be reproduced.
 func TestSameSeedSameTrace(t *testing.T) {
 	fullSize := Options{First: 1, Seeds: 1, CollectionsOnly: true, FullSizesOnly: true}.listSeeds()

@@ -1,9 +1,14 @@
 package campaign
 
 import (
+	"bytes"
 	"math"
+	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
@@ -19,10 +24,14 @@ const (
 type expiryChecker struct {
 	*env
 	calls *callLog
+	model *replicaModel
 
 	incarnation            int           // of the core
 	startMono, startExpiry int64         // monotonic time and expiry time in ms when the incarnation was first seen
 	offsets                []clockOffset // every change of the wall clock's lead over expiry time
+
+	removals    []*oracle.Call // of expired records; the history does not have them yet
+	removalCore int            // the newest incarnation that allowRemovals has seen
 }
 
 // clockOffset is the wall clock's lead over expiry time, from a logical time on.
@@ -46,6 +55,41 @@ func (ec *expiryChecker) checkRate() {
 	if slack := passed/100 + 2; reported < passed-slack || reported > passed+slack {
 		ec.failf("NOGHOST", "", "expiry time advanced by %d ms in %d ms", reported, passed)
 	}
+}
+
+// recordRemoval records a write that a server is about to apply, if it deletes an expired record of a client's key.
+func (ec *expiryChecker) recordRemoval(w *replica.Write) {
+	key := slices.IndexFunc(ec.p.Keys, func(k Key) bool { return k.DB == w.DB && bytes.Equal(k.Name, w.Key) })
+	if key < 0 || w.Head.Kind != kv.Tombstone {
+		return
+	}
+	k := &ec.p.Keys[key]
+	old := ec.model.newestOnServers(k)
+	if old.Kind != kv.Live || !w.Head.Newer(old) || old.LiveAt(ec.w.LatestExpiry()) {
+		return
+	}
+	ec.removals = append(ec.removals, &oracle.Call{
+		Client: oracle.MaxClients - 1, Key: key, Began: ec.clock, Ended: math.MaxInt64, High: math.MaxInt64, Unknown: true,
+		In: step.Input{Op: step.OpCommand, Cmd: command.Get, DB: k.DB, Key: k.Name}, ExpiredBy: old.Expiry,
+	})
+}
+
+// allowRemovals adds a removal to the history when a new core's expiry time is below the record's expiry. The key then
+// stays deleted, even if the read that found it expired was not a client's.
+func (ec *expiryChecker) allowRemovals() {
+	rt := ec.w.Router
+	if rt.Incarnation() <= ec.removalCore {
+		return
+	}
+	ec.removalCore = rt.Incarnation()
+	now := rt.Vitals().Expiry
+	ec.removals = slices.DeleteFunc(ec.removals, func(c *oracle.Call) bool {
+		setBack := now < c.ExpiredBy
+		if setBack {
+			ec.calls.history.Calls = append(ec.calls.history.Calls, c)
+		}
+		return setBack
+	})
 }
 
 // recordOffset records the wall clock's lead over the expiry time of the core's latest step.

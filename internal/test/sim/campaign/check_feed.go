@@ -8,6 +8,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/changes"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 	"github.com/distributedstorage/ds/internal/test/sim"
+	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
 )
 
 // feedChecker compares an archive with the oracle.
@@ -18,6 +19,20 @@ type feedChecker struct {
 
 	checkedChanges int // feedOracle.changes at the latest check of a restore point, which need not be repeated
 	checkedLast    uint64
+
+	revived []keyVersion // see allowRevivedPages
+}
+
+// allowRevivedPages is called before a server is restored to a copy that was made while it ran. If the router has
+// crashed before it recorded the server's latest apply sequence, it cannot detect that. So it trusts the pages of the
+// copy, including those that it has deleted since.
+func (fc *feedChecker) allowRevivedPages(s *sim.Server, older serverdisk.Volume) {
+	for _, k := range fc.order {
+		old, latest := older.Head(k.DB, []byte(k.Key)), s.DurableHead(k.DB, []byte(k.Key))
+		if k.DB == kv.Pages && old.Kind == kv.Live && latest.Kind == kv.Tombstone {
+			fc.revived = append(fc.revived, keyVersion{k.DB, k.Key, old.Version})
+		}
+	}
 }
 
 // hasStaleJournal reports whether a router may run on a journal that is not the store's latest.
@@ -60,6 +75,9 @@ func (fc *feedChecker) checkOrder(s sim.Segment) {
 		name := sim.Name{DB: r.DB, Key: string(r.Key)}
 		newest := image[name]
 		if newest == nil || !newest.Head.Newer(r.Head) || fc.writesOf(r.DB, r.Key).foreign {
+			continue
+		}
+		if slices.Contains(fc.revived, keyVersion{r.DB, name.Key, r.Head.Version}) {
 			continue
 		}
 		if r.Head.Kind == kv.Tombstone && !s.Shows(r.DB, newest.Head) {

@@ -19,6 +19,7 @@ func TestCheckOrder(t *testing.T) {
 	cut := func(flags changes.Flags) []byte {
 		return (&changes.Cut{Flags: flags, Databases: make([]changes.Database, 1)}).Append(nil)
 	}
+	const revived = 3
 	point := cut(changes.Complete)
 	for name, c := range map[string]struct {
 		feed  [][]byte
@@ -29,10 +30,12 @@ func TestCheckOrder(t *testing.T) {
 		"older deletion":                  {[][]byte{record(kv.Live, 2), point, record(kv.Tombstone, 1)}, true},
 		"older deletion of deleted key":   {[][]byte{record(kv.Tombstone, 2), point, record(kv.Tombstone, 1)}, false},
 		"older value in the same segment": {[][]byte{record(kv.Live, 2), record(kv.Live, 1)}, false},
+		"page that a fault has revived":   {[][]byte{record(kv.Tombstone, 4), point, record(kv.Live, revived)}, false},
 		"older value in a new history":    {[][]byte{record(kv.Live, 2), point, cut(changes.BeginsBase), record(kv.Live, 1)}, false},
 	} {
 		r := newRun(Draw(Options{First: 1, Seeds: 1, FeedOnly: true}.listSeeds()[0]), false)
 		r.feed.archive.Image = sim.Image{}
+		r.feed.revived = []keyVersion{{key: "key", version: kv.Version{Seq: revived, Router: 1}}}
 		for _, item := range append(c.feed, cut(0)) {
 			require.NoError(t, r.feed.archive.Append(item, r.feed.checkOrder))
 		}

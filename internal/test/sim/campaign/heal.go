@@ -81,17 +81,18 @@ func (hl *healer) awaitConvergence() {
 		hl.redial()
 		hl.invariants.checkAll()
 		hl.flushTrace()
-		switch {
-		case hl.out.Failure != nil:
+		if hl.out.Failure != nil {
 			return
-		case hl.pollUnrest() != "":
-		case !hl.w.Router.Slow():
-			hl.invariants.checkVerifiedAt(hl.internals().Vitals().VerifiedAt)
-			hl.scripts.checkReleased()
-			return
-		default:
-			limit = convergeMillis + hl.p.Config.SlowLongestMillis()
 		}
+		if hl.pollUnrest() != "" {
+			continue
+		}
+		hl.scripts.checkReleased() // before the query below, in whose step a background transaction may start
+		if !hl.w.Router.Slow() {
+			hl.invariants.checkVerifiedAt(hl.internals().Vitals().VerifiedAt)
+			return
+		}
+		limit = convergeMillis + hl.p.Config.SlowLongestMillis()
 	}
 	if hl.group != nil && !hl.group.InSync() {
 		hl.failf("CONV", "", "%d s after healing the members are not in sync: %s", limit/1000, hl.group)

@@ -41,6 +41,9 @@ func (t *scenario) wipe(n int) bool {
 
 // restoreVolume restores a snapshot on a stopped server.
 func (t *scenario) restoreVolume(n int, v serverdisk.Volume) {
+	if t.r.feed != nil {
+		t.r.feed.allowRevivedPages(t.server(n), v)
+	}
 	t.server(n).Restore(v)
 	t.r.durability.lastDurable = nil
 	t.r.model.mayHaveLost[n] = true

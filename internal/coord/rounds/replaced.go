@@ -74,6 +74,16 @@ func (c *writer) inspectReplaced(o *Op, sawLive bool) {
 	}
 }
 
+// inspectRewritten is called before o.Found is written back. If that is the tombstone for an expired record whose value
+// is unavailable, it replaces the record, so active expiry will not find that.
+func (c *writer) inspectRewritten(o *Op) {
+	h := o.findReplacedHead()
+	replacesExpired := o.Found.Kind == kv.Tombstone && h.Kind == kv.Live && !h.LiveAt(c.Time.Expiry)
+	if replacesExpired && !o.DB.Hidden() {
+		c.Work.publishExpiry(o, h)
+	}
+}
+
 // findReplacedHead returns the head that o has read. If an expired record's value is unavailable, o.Found is a
 // tombstone of the same version, and only the hint has the record's own head.
 func (o *Op) findReplacedHead() *kv.Head {

@@ -147,8 +147,7 @@ section_serial() {
 	return "$status"
 }
 
-# The campaign must reach every rare state, of which one occurs only about once in 2,000 seeds. This range has all.
-section_campaign() { go run ./internal/test/sim/run -quiet -first 960015000 -seeds 2000; }
+section_campaign() { go run ./internal/test/sim/run -quiet -seeds 2000; }
 
 # The seeds of `make check`. They repeat neither those of the unit tier nor those of the campaign.
 section_seeds() { go run ./internal/test/sim/run -quiet -first 2001 -seeds 300; }

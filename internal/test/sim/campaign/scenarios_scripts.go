@@ -31,6 +31,9 @@ func onScripts(script func(*collectionScenario) bool) func(*run, *Step) bool {
 
 // contendingScripts requires that all calls end without a fault, which would resolve a deadlock.
 func contendingScripts(c *collectionScenario) bool {
+	if c.rng.IntN(2) == 0 {
+		c.exhaustTxnMemory()
+	}
 	for range 120 {
 		switch roll := c.rng.IntN(10); {
 		case roll < 4:
@@ -52,6 +55,23 @@ func contendingScripts(c *collectionScenario) bool {
 		}
 	}
 	return false
+}
+
+// exhaustTxnMemory makes a transaction wait for the memory of a script that waits for its key. The transaction can't
+// give up that key, because a later request of its client has started. So the core has to refuse it.
+func (c *collectionScenario) exhaustTxnMemory() {
+	c.focused = false // or the transaction's commands would mostly be scripts that may be overtaken
+	defer func() { c.focused = true }()
+	key, work, hold := oracle.Counter(0), statement("work", "110"), statement("hold", "750")
+	if !c.call(1, asTransaction, statement("incr", key), work, work, work, work, hold) {
+		return
+	}
+	c.collectionWorkload.send(c.history, 1, asCommand, statement("get", oracle.Counter(1)))
+	c.w.Settle()
+	c.call(2, asProgram, hold, statement("walk", key, "2"))
+	for began := c.now(); c.isBusy(1) && c.now()-began < 3*c.r.p.Config.DeadlineMillis+10*step.TickInterval; {
+		c.passTick()
+	}
 }
 
 // passTick gives a script its next time slice, and audits the core.

@@ -74,12 +74,13 @@ func (c *writer) inspectReplaced(o *Op, sawLive bool) {
 	}
 }
 
-// inspectRewritten is called before o.Found is written back. If that is the tombstone for an expired record whose value
-// is unavailable, it replaces the record, so active expiry will not find that.
-func (c *writer) inspectRewritten(o *Op) {
-	h := o.findReplacedHead()
-	replacesExpired := o.Found.Kind == kv.Tombstone && h.Kind == kv.Live && !h.LiveAt(c.Time.Expiry)
-	if replacesExpired && !o.DB.Hidden() {
+// inspectRehinted is called before o's record gets a hint. A read may write back the tombstone for an expired record
+// whose value is unavailable. That replaces the hint's head, so neither active expiry nor a write will find the record.
+func (c *writer) inspectRehinted(o *Op) {
+	if o.New || o.Found.Kind != kv.Tombstone || o.DB.Hidden() {
+		return
+	}
+	if h := o.findReplacedHead(); h.Kind == kv.Live && !h.LiveAt(c.Time.Expiry) {
 		c.Work.publishExpiry(o, h)
 	}
 }

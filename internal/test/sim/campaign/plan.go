@@ -78,6 +78,7 @@ func Draw(seed uint64) *Plan {
 	for range p.Steps {
 		p.List = append(p.List, d.drawStep())
 	}
+	p.addRareFaults()
 	p.drawScenarios()
 	p.drawHosts()
 	p.drawMoves()

@@ -17,7 +17,7 @@ const (
 	prefetchBytes = 128
 )
 
-// PrefetchInputs prefetches the buckets and cache entries of the commands among the inputs. Each pass needs what the
+// PrefetchInputs prefetches the buckets, filters and cache entries of the commands among the inputs. Each pass needs what the
 // previous one has requested.
 func (c *Work) PrefetchInputs(inputs []step.Input) {
 	if len(inputs) == 1 {
@@ -30,6 +30,7 @@ func (c *Work) PrefetchInputs(inputs []step.Input) {
 			hashes = append(hashes, hash)
 			prefetch.Object(c.KeyQueues.bucketOf(hash))
 			prefetch.Object(&c.RecentVersions[hash%recentVersionSlots])
+			c.Filter.prefetchKey(in.DB, hash)
 		}
 	}
 	hits := make([]*cacheEntry, 0, PrefetchBatch)
@@ -58,6 +59,14 @@ func (c *Work) prefetchResponses(t *peers.Call, s *peers.Server) {
 	prefetch.Object(c.KeyQueues.bucketOf(o.Hash))
 	prefetch.Object(&c.RecentVersions[o.Hash%recentVersionSlots])
 	prefetch.Bytes(o.ReadValue, prefetchBytes)
+	c.Filter.prefetchKey(o.DB, o.Hash)
+}
+
+func (f *KeyFilter) prefetchKey(db kv.DB, h kv.Hash) {
+	if part := f.partitionOf(db, h.Partition()); part != nil && part.words != nil {
+		word, _ := part.locate(h)
+		prefetch.Object(word)
+	}
 }
 
 // peekOp returns the operation that has made a call, or nil. It may have been reused since.

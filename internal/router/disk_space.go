@@ -36,7 +36,7 @@ func (r *Router) checkDiskSpace() {
 	}
 	r.disk.warnSlowSync(j.SyncDuration()) // also reports a sync that never returns
 	capacity := r.disk.journalCapacity(j)
-	r.stepFrom(j, []step.Input{{Kind: step.InJournalSpace, Args: command.Args{N: capacity}}})
+	r.stepFrom(j, 0, []step.Input{{Kind: step.InJournalSpace, Args: command.Args{N: capacity}}})
 	r.disk.logDiskFull(capacity)
 }
 

@@ -31,7 +31,7 @@ type journalRecovery struct {
 // handleJournalFailure lets the core serve the requests that need no journal, and reopens the journal in
 // the background. A router that has never served fails instead, and Start returns the error.
 func (r *Router) handleJournalFailure(j *journal.Journal, err error) {
-	r.stepFrom(j, []step.Input{{Kind: step.InJournalFailed}})
+	r.stepFrom(j, 0, []step.Input{{Kind: step.InJournalFailed}})
 	if r.cfg.Leadership != nil {
 		// Another router takes over at once, and a restart recovers the state on disk.
 		r.fatal.set(err)

@@ -39,7 +39,7 @@ func (p *journalReporter) report(report *journal.Report) {
 		row := &report.Rows[i]
 		batch = append(batch, step.Input{Kind: step.InJournalRow, Token: row.Token, Found: row.Found, Bytes: row.Value, Shared: row.Owned})
 	}
-	p.r.stepFrom(p.journal, batch)
+	p.r.stepFrom(p.journal, report.Took, batch)
 	clear(batch)
 	p.batch = batch
 }

@@ -1,6 +1,7 @@
 package router
 
 import (
+	"fmt"
 	"sync"
 	"testing"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/server"
 	"github.com/distributedstorage/ds/internal/test/require"
+	"github.com/distributedstorage/ds/internal/transport/link"
 )
 
 // With syncs of 1.2 s on the router's and all servers' disks, sessions are established, clients are served,
@@ -71,4 +73,36 @@ func TestHungSyncIsLogged(t *testing.T) {
 	defer close(hangs.healed)
 	r.step([]step.Input{{Kind: step.InRequest}})
 	require.Eventually(t, "the warning", func() bool { return seen.FilterMessage("the journal's disk is slow").Len() > 0 })
+}
+
+// With one slow disk, other goroutines write the replies while the next sync runs. Each client still gets its replies,
+// in order.
+func TestRepliesOverlapSlowSyncs(t *testing.T) {
+	t.Parallel()
+	const clients, rounds = 10 * minClientsForOverlap, 20
+	slow := newFaultyDisk("")
+	cfg := testConfig(slow)
+	cfg.OneDisk, cfg.Core.ServersOnJournalDisk = true, 1
+	cfg.Core.Geometry.Servers, cfg.Core.Geometry.Duplication = 1, 0
+	r := startReal(t, cfg)
+	s := server.New(server.Config{FS: slow, Connect: r.ConnectLocal, Server: config.Server{Data: "server", Memory: 64 << 20}})
+	require.NoError(t, s.Start(t.Context()))
+	defer s.TurnOff()
+	awaitServers(t, r, status.InSync)
+	slow.delay.Store(int64(link.MinSyncForOverlap))
+	defer close(slow.healed)
+	var all sync.WaitGroup
+	defer all.Wait()
+	for n := range clients {
+		conn := require.Dial(t, r.ClientsAddr())
+		require.NoError(t, conn.SetDeadline(time.Now().Add(testTimeout)))
+		all.Go(func() {
+			for i := 1; i <= rounds; i++ {
+				write(t, conn, fmt.Appendf(nil, "MSET a%d %d b%[1]d 0\r\n", n, i))
+				require.ReadText(t, conn, "+OK\r\n")
+				write(t, conn, fmt.Appendf(nil, "INCR c%d\r\nINCR a%[1]d\r\n", n))
+				require.ReadText(t, conn, fmt.Sprintf(":%d\r\n:%d\r\n", i, i+1))
+			}
+		})
+	}
 }

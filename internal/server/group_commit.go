@@ -7,6 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/transport/link"
 )
 
 // runCommitter runs the group commit loop until the connection ends. It syncs while responses wait for
@@ -91,7 +92,13 @@ func (c *connection) syncOnce() error {
 	c.s.durable.Store(max(uint64(durable), c.s.durable.Load()))
 	c.releaseLocked()
 	c.released.Broadcast()
+	syncsAgain := c.needsSyncLocked()
 	c.mu.Unlock()
-	c.out.Flush()
+	isLocal := c.s.cfg.Connect != nil // so a flush runs the router's step, and writes its replies
+	if isLocal && syncsAgain && took >= link.MinSyncForOverlap {
+		go c.out.Flush()
+	} else {
+		c.out.Flush()
+	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/ops/config"
@@ -151,6 +152,33 @@ func TestBackpressureBlocksNoSender(t *testing.T) {
 		for i := range uint64(limit + 200) {
 			p.expectResponse(wire.ReadReply, 2+i)
 		}
+	})
+}
+
+// The router writes its clients' replies in the goroutine that gives it the responses.
+func TestSlowSyncDoesNotWaitForTheRouter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDisk()
+		_, p := localSession(t, d)
+		replied := make(chan struct{})
+		p.in.SetInlineHandler(func([][]byte) (int, error) {
+			<-replied
+			return 0, nil
+		})
+		go func() { _, _ = p.in.Next() }()
+		gate := d.blockSyncs()
+		p.send(set(2, ownedKeys[0], "v"))
+		<-d.began
+		before := d.syncCount()
+		p.send(set(3, ownedKeys[0], "w"))
+		time.Sleep(link.MinSyncForOverlap)
+		gate <- struct{}{}
+		synctest.Wait()
+		syncs := d.syncCount() - before
+		close(replied)
+		<-d.began
+		d.unblockSyncs()
+		require.Equal(t, syncs, 1)
 	})
 }
 

@@ -19,6 +19,11 @@ const (
 	maxInlineBytes = 32 << 10
 )
 
+// MinSyncForOverlap is the duration of a sync from which a committer in the router's process has another goroutine
+// write the clients' replies, and starts its next sync at once. After a shorter sync, the wake-up costs more than the
+// overlap saves.
+const MinSyncForOverlap = time.Millisecond
+
 // Local is one end of a link within a process. It carries the same bytes as a socket, from one Outbox to one
 // Reader. It has no read deadline, because its peer can't vanish without closing it.
 //

@@ -74,17 +74,6 @@ func (c *writer) inspectReplaced(o *Op, sawLive bool) {
 	}
 }
 
-// inspectRehinted is called before o's record gets a hint. A read may write back the tombstone for an expired record
-// whose value is unavailable. That replaces the hint's head, so neither active expiry nor a write will find the record.
-func (c *writer) inspectRehinted(o *Op) {
-	if o.New || o.Found.Kind != kv.Tombstone || o.DB.Hidden() {
-		return
-	}
-	if h := o.findReplacedHead(); h.Kind == kv.Live && !h.LiveAt(c.Time.Expiry) {
-		c.Work.publishExpiry(o, h)
-	}
-}
-
 // findReplacedHead returns the head that o has read. If an expired record's value is unavailable, o.Found is a
 // tombstone of the same version, and only the hint has the record's own head.
 func (o *Op) findReplacedHead() *kv.Head {

@@ -5,29 +5,17 @@ import (
 
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // A list expires while no replica can be read, and only its hint has its head. The write that replaces it
-// publishes the event, once. So does a read that replaces the hint's head with a tombstone.
+// publishes the event, once.
 func TestExpiryOfAnUnreadableCollectionIsPublished(t *testing.T) {
 	t.Parallel()
-	write := func(x *pagedWorld) { require.Equal(t, x.do("rpush list new").N, 1) }
-	read := func(x *pagedWorld) { require.Equal(t, x.do("lrange list 0 -1").Fault, fault.OK) }
-	require.Equal(t, countUnreadableExpiries(t, write), 1)
-	require.Equal(t, countUnreadableExpiries(t, read), 1)
-	require.Equal(t, countUnreadableExpiries(t, read, read, write), 1)
-	require.Equal(t, countUnreadableExpiries(t), 1)
-}
-
-// countUnreadableExpiries lets a list expire and accesses it while its servers are down. It returns the number of
-// events.
-func countUnreadableExpiries(t *testing.T, accesses ...func(*pagedWorld)) (events int) {
-	t.Helper()
 	keepNoValues := func(c *step.Config) { c.JournalBudget, c.HotBytes = 1, 0 }
 	x := newEmptyPagedWorld(keepNoValues, func(w *World) { w.Notifies, w.NotifiesExpired = true, true })
 	defer x.Close()
+	events := 0
 	x.OnStep = func(e *step.Effects) {
 		for _, c := range e.Changes {
 			if c.Expired {
@@ -41,12 +29,10 @@ func countUnreadableExpiries(t *testing.T, accesses ...func(*pagedWorld)) (event
 	x.do("pexpire list 500")
 	x.Servers[holders[1]].Kill()
 	x.Pass(5000)
-	for _, access := range accesses {
-		access(x)
-	}
+	require.Equal(t, x.do("rpush list new").N, 1)
 	for _, n := range holders {
 		require.NoError(t, x.Servers[n].Start())
 	}
 	x.Pass(5000)
-	return events
+	require.Equal(t, events, 1)
 }

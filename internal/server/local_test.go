@@ -171,7 +171,7 @@ func TestSlowSyncDoesNotWaitForTheRouter(t *testing.T) {
 		<-d.began
 		before := d.syncCount()
 		p.send(set(3, ownedKeys[0], "w"))
-		time.Sleep(link.MinSyncForOverlap)
+		<-time.After(link.MinSyncForOverlap)
 		gate <- struct{}{}
 		synctest.Wait()
 		syncs := d.syncCount() - before

@@ -73,6 +73,7 @@ func memoryInUse() int64 {
 // quarter.
 func TestHeldMemoryBoundsRealMemory(t *testing.T) {
 	const budget, noise = 4 << 20, 128 << 10
+	goroutines := runtime.NumGoroutine() + 1 // with one subtest
 	for name, body := range map[string]string{
 		"numbers":        `t[i] = i`,
 		"short strings":  `t[i] = 'k' .. i`,
@@ -100,6 +101,8 @@ func TestHeldMemoryBoundsRealMemory(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			call := newCall(t, "local t = {} for i = 1, 3e5 do "+body+" end")
 			call.Monitored = name == "monitor record"
+			// The previous subtest's goroutine may have megabytes of stack, and exits after it has reported its end.
+			require.Eventually(t, "the previous subtest's exit", func() bool { return runtime.NumGoroutine() <= goroutines })
 			before, used, store := memoryInUse(), int64(0), &meteredStore{budget: budget}
 			store.refused = func() { used = memoryInUse() - before }
 			if reply, abort := call.Run(store); !strings.Contains(abort, "--transaction-budget") {

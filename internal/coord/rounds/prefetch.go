@@ -17,8 +17,8 @@ const (
 	prefetchBytes = 128
 )
 
-// PrefetchInputs prefetches the buckets, filters and cache entries of the commands among the inputs. Each pass needs what the
-// previous one has requested.
+// PrefetchInputs prefetches the buckets, filters and cache entries of the commands among the inputs. Each pass
+// needs what the previous one has requested.
 func (c *Work) PrefetchInputs(inputs []step.Input) {
 	if len(inputs) == 1 {
 		return // nothing to overlap with

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"go.uber.org/goleak"
+
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -73,7 +75,6 @@ func memoryInUse() int64 {
 // quarter.
 func TestHeldMemoryBoundsRealMemory(t *testing.T) {
 	const budget, noise = 4 << 20, 128 << 10
-	goroutines := runtime.NumGoroutine() + 1 // with one subtest
 	for name, body := range map[string]string{
 		"numbers":        `t[i] = i`,
 		"short strings":  `t[i] = 'k' .. i`,
@@ -101,8 +102,8 @@ func TestHeldMemoryBoundsRealMemory(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			call := newCall(t, "local t = {} for i = 1, 3e5 do "+body+" end")
 			call.Monitored = name == "monitor record"
-			// The previous subtest's goroutine may have megabytes of stack, and exits after it has reported its end.
-			require.Eventually(t, "the previous subtest's exit", func() bool { return runtime.NumGoroutine() <= goroutines })
+			// The previous test's goroutine may have megabytes of stack, and exits after it has reported its end.
+			require.Eventually(t, "the previous test's exit", func() bool { return goleak.Find() == nil })
 			before, used, store := memoryInUse(), int64(0), &meteredStore{budget: budget}
 			store.refused = func() { used = memoryInUse() - before }
 			if reply, abort := call.Run(store); !strings.Contains(abort, "--transaction-budget") {

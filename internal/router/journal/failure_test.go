@@ -195,3 +195,20 @@ func TestDismantled(t *testing.T) {
 	closeNow(t, again)
 	goleak.VerifyNone(t, others)
 }
+
+// The first reader of a table blocks at the fence, and the second waits for the first inside Pebble. The leak check
+// of TestMain must accept both.
+func TestReadersOfAFailedJournalReturn(t *testing.T) {
+	j := openMem(t, vfs.NewMem())
+	key := []byte{corePrefix, 'a'}
+	require.NoError(t, j.db.Set(key, nil, nil))
+	require.NoError(t, j.db.Flush())
+	j.fail(errGone)
+	for range 2 {
+		require.ErrorContains(t, j.runUntilFailure(func() error {
+			_, _, err := j.db.Get(key)
+			return err
+		}), errGone.Error())
+	}
+	require.ErrorContains(t, j.Close(), errGone.Error())
+}

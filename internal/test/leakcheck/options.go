@@ -18,6 +18,9 @@ func FailedJournal() []goleak.Option {
 		goleak.IgnoreAnyFunction(pebble + ".(*DB).collectTableStats"),
 		goleak.IgnoreAnyFunction(pebble + "/record.(*LogWriter).flushLoop"),
 		goleak.IgnoreAnyFunction(pebble + "/internal/genericcache.(*shard[...]).releaseLoop"),
+		// these wait for a table that a fenced goroutine opens, or for a block that it reads
+		goleak.IgnoreTopFunction(pebble + "/internal/genericcache.(*shard[...]).findOrCreateValue"),
+		goleak.IgnoreTopFunction(pebble + "/internal/cache.(*readEntry).waitForReadPermissionOrHandle"),
 	}
 }
 

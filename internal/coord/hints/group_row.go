@@ -138,9 +138,8 @@ func (c *Hints) RestoreGroup(key, row []byte) bool {
 // Call it before anything changes the request table.
 func (c *Hints) SeparateRestored() {
 	for _, h := range c.grouped.restored {
-		c.Journal.Put(h.RowKey(rows.EntryRows), h.Entry)
-		if h.HasValue() {
-			c.Journal.Put(h.RowKey(rows.ValueRows), h.Value)
+		for key, row := range h.SeparateRows {
+			c.Journal.Put(key, row)
 		}
 	}
 	for _, key := range c.grouped.restoredKeys {

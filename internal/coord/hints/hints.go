@@ -126,7 +126,11 @@ func (c *Hints) insertHint(o *copies.Write, s *reqtable.Slot, owed reqtable.Copi
 	c.Buffer.Unreserve(o)
 	held := o.Synced
 	record := o.Head.Kind == kv.Live && (held == 0 || c.Counts.Used < c.Journal.Budget())
-	hadEntryRow := s != nil && c.leaveGroup(s) == nil
+	var groupedWrite *copies.Write
+	if s != nil {
+		groupedWrite = c.leaveGroup(s)
+	}
+	hadEntryRow := s != nil && groupedWrite == nil
 	hadValueRow := hadEntryRow && s.Record
 	if s == nil {
 		s = &reqtable.Slot{Hash: o.Hash, DB: o.DB, Head: o.Head, Acked: held, Record: record}

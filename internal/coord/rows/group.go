@@ -147,8 +147,15 @@ func (h *GroupHint) RowKey(kind byte) []byte {
 	return appendHintKey(nil, kind, h.DB, kv.HashKey(h.DB, h.Key), h.Key)
 }
 
-// HasValue reports whether the hint would have a row for its value.
-func (h *GroupHint) HasValue() bool { return h.Entry[EntrySize-1] == 1 }
+// SeparateRows yields the key and the contents of each row that the hint would have outside a group.
+func (h *GroupHint) SeparateRows(yield func(key, row []byte) bool) {
+	if !yield(h.RowKey(EntryRows), h.Entry) {
+		return
+	}
+	if hasValue := h.Entry[EntrySize-1] == 1; hasValue {
+		yield(h.RowKey(ValueRows), h.Value)
+	}
+}
 
 // GroupReader decodes the group rows of a scan in key order.
 type GroupReader struct {
@@ -232,12 +239,10 @@ func Ungroup(visit func(key, row []byte) error) func(key, row []byte) error {
 			return CorruptRowError(key)
 		}
 		for _, h := range hints {
-			err := visit(h.RowKey(EntryRows), h.Entry)
-			if err == nil && h.HasValue() {
-				err = visit(h.RowKey(ValueRows), h.Value)
-			}
-			if err != nil {
-				return err
+			for key, row := range h.SeparateRows {
+				if err := visit(key, row); err != nil {
+					return err
+				}
 			}
 		}
 		return nil

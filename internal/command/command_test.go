@@ -61,7 +61,7 @@ func formatReply(a Reply) string {
 		return "nil"
 	case Bulk:
 		return string(a.Bytes)
-	case Int:
+	case Int, Bool:
 		return string(appendInt(nil, a.N))
 	case Array:
 		var all []string

@@ -245,7 +245,9 @@ func (f *syntaxFuzzer) drawWord(a *spec.Arg) string {
 // Every command gives the same replies and events whether its collections are in memory, or in tiny pages
 // that are often missing. It neither panics nor loops in the runs that lack pages.
 func TestMissingPagesDoNotChangeResults(t *testing.T) {
-	commands := slices.DeleteFunc(slices.Clone(Table), func(c *Command) bool { return !c.OnCollection() || c.Group == "stream" || c.Group == "json" })
+	commands := slices.DeleteFunc(slices.Clone(Table), func(c *Command) bool {
+		return !c.OnCollection() || c.Group == "stream" || c.Group == "json" || c.Group == "bloom"
+	})
 	fillers := slices.DeleteFunc(slices.Clone(commands), func(c *Command) bool { return !slices.Contains([]string{"hset", "sadd", "rpush", "zadd"}, c.Name) })
 	for seed := range uint64(6) {
 		f := syntaxFuzzer{Rand: rand.New(rand.NewPCG(seed, 0))}

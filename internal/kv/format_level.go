@@ -13,7 +13,7 @@ const (
 	LevelStrings     FormatLevel = iota
 	LevelCollections             // collections, their pages, and SWAPDB
 	LevelDocuments               // JSON documents and paged strings
-	LevelSites                   // the roles of a standby and of a demoted store; the journal's group rows
+	LevelSites                   // the roles of a standby and of a demoted store; the journal's group rows; Bloom filters
 
 	NewestLevel = LevelSites
 )

@@ -1,9 +1,10 @@
 package hyperloglog
 
 import (
-	"encoding/binary"
 	"math"
 	"math/bits"
+
+	"github.com/distributedstorage/ds/internal/kv/murmur"
 )
 
 // rankBits is the number of bits of a hash that do not select the register.
@@ -11,25 +12,8 @@ const rankBits = 64 - indexBits
 
 // Locate returns an element's register, and the value to which the element raises it.
 func Locate(element []byte) (index int, value uint8) {
-	h := murmurHash64A(element, 0xadc83b19)
+	h := murmur.Hash64A(element, 0xadc83b19)
 	return int(h % numRegisters), uint8(bits.TrailingZeros64(h>>indexBits|1<<rankBits)) + 1
-}
-
-// murmurHash64A is the 64-bit variant of MurmurHash2.
-func murmurHash64A(b []byte, seed uint64) uint64 {
-	const multiplier, shift = 0xc6a4a7935bd1e995, 47
-	h := seed ^ uint64(len(b))*multiplier
-	for ; len(b) >= 8; b = b[8:] {
-		k := binary.LittleEndian.Uint64(b) * multiplier
-		h = (h ^ (k^k>>shift)*multiplier) * multiplier
-	}
-	if len(b) > 0 {
-		var tail [8]byte
-		copy(tail[:], b)
-		h = (h ^ binary.LittleEndian.Uint64(tail[:])) * multiplier
-	}
-	h = (h ^ h>>shift) * multiplier
-	return h ^ h>>shift
 }
 
 // Estimate returns the estimated number of distinct elements. It implements algorithm 6 of Otmar Ertl, "New

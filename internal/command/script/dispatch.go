@@ -96,7 +96,7 @@ var (
 func (r *execution) refusalText(refusal command.Refusal, argv [][]byte) string {
 	switch refusal.Reason {
 	case command.UnknownCommand:
-		text := strings.TrimSpace("ERR Unknown Redis command called from script " + r.rules.Names.JSON.Remedy(argv))
+		text := strings.TrimSpace("ERR Unknown Redis command called from script " + r.rules.Names.Modules.Remedy(argv))
 		return cmp.Or(spec.MissingError(argv), text)
 	case command.NoPermission:
 		return "ERR The user executing the script " + denialTexts[refusal.Denied]
@@ -107,7 +107,7 @@ func (r *execution) refusalText(refusal command.Refusal, argv [][]byte) string {
 // checkPermission reports whether argv is a valid command, and whether the script's user may run it.
 func (r *execution) checkPermission(argv [][]byte) (valid, allowed bool) {
 	rules := command.Rules{User: r.rules.User}
-	reason := rules.Admit(spec.Names{JSON: r.rules.Names.JSON}.Lookup(argv), argv).Reason
+	reason := rules.Admit(spec.Names{Modules: r.rules.Names.Modules}.Lookup(argv), argv).Reason
 	return reason != command.UnknownCommand && reason != command.WrongArity, reason != command.NoPermission
 }
 

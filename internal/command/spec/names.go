@@ -5,24 +5,25 @@ import "strings"
 // Names says which commands clients and scripts can call, and under which names. The zero value has them all.
 type Names struct {
 	Renamed Renamed
-	JSON    JSONAccess
+	Modules ModuleAccess
 }
 
 // Renamed implements rename-command. It maps a lower-case name that clients send to the command that it
 // stands for, or to "" if the name is unknown to them.
 type Renamed map[string]string
 
-// JSONAccess is the set of reasons for which clients don't see the JSON commands.
+// ModuleAccess is the set of reasons for which clients don't see commands that Redis has in modules.
 //
 // Hidden commands are unknown, and do not merely fail, because applications detect JSON by that error. Dapr
 // then stores its state in documents, and no longer reads the hashes that it wrote before.
-type JSONAccess uint8
+type ModuleAccess uint8
 
 // The empty set, and the reasons.
 const (
-	JSONVisible    JSONAccess = 0
-	JSONTurnedOff  JSONAccess = 1 // by a setting
-	JSONNeedsLevel JSONAccess = 2 // the store's format level has no documents
+	AllVisible      ModuleAccess = 0
+	JSONTurnedOff   ModuleAccess = 1 // by a setting
+	JSONNeedsLevel  ModuleAccess = 2 // the store's format level has no documents
+	BloomNeedsLevel ModuleAccess = 4 // the store's format level has no Bloom filters
 )
 
 // Lookup is like the function Lookup, for a command from a client or a script. It replaces a new name in argv
@@ -36,23 +37,28 @@ func (n Names) Lookup(argv [][]byte) *Row {
 		}
 	}
 	row := Lookup(argv)
-	if n.JSON.Hides(row) {
+	if n.Modules.Hides(row) {
 		return nil
 	}
 	return row
 }
 
-// OfJSON reports whether the command is one of JSON.*.
-func (r *Row) OfJSON() bool { return r.Group == "json" }
+// HidesGroup reports whether a group of commands is hidden, and with it the ACL category of the same name.
+func (a ModuleAccess) HidesGroup(group string) bool {
+	return a&(JSONTurnedOff|JSONNeedsLevel) != 0 && group == "json" || a&BloomNeedsLevel != 0 && group == "bloom"
+}
 
 // Hides reports whether a command is hidden. row may be nil.
-func (a JSONAccess) Hides(row *Row) bool { return a != JSONVisible && row != nil && row.OfJSON() }
+func (a ModuleAccess) Hides(row *Row) bool { return row != nil && a.HidesGroup(row.Group) }
 
 // Remedy returns the text that ends the error for an unknown command, or "" unless argv names a hidden one.
-func (a JSONAccess) Remedy(argv [][]byte) string {
+func (a ModuleAccess) Remedy(argv [][]byte) string {
+	row := Lookup(argv[:1])
 	switch {
-	case !a.Hides(Lookup(argv[:1])):
+	case !a.Hides(row):
 		return ""
+	case row.Group == "bloom":
+		return "(this store has an older format without Bloom filters: dsctl upgrade-format raises it)"
 	case a&JSONTurnedOff != 0:
 		return "(JSON is turned off by --json-commands=false)"
 	}

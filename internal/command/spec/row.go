@@ -44,7 +44,7 @@ func (r *Row) AcceptsArgCount(n int) bool {
 
 // OnCollection reports whether the command belongs to a type of collection. SORT belongs to several.
 func (r *Row) OnCollection() bool {
-	return r.Group == "geo" || r.Group == "json" || r.Is(Sorts) ||
+	return r.Group == "geo" || r.Group == "json" || r.Group == "bloom" || r.Is(Sorts) ||
 		r.Group == "list" || r.Group == "hash" || r.Group == "set" || r.Group == "sorted-set" || r.Group == "stream"
 }
 

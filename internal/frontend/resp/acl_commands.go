@@ -131,10 +131,7 @@ func (h *aclHandler) replyFileResult(c *call, configured bool, err error) {
 }
 
 func (h *aclHandler) cat(c *call) {
-	categories := acl.Categories
-	if c.client.jsonAccess() != spec.JSONVisible {
-		categories = slices.DeleteFunc(slices.Clone(categories), func(name string) bool { return name == "json" })
-	}
+	categories := slices.DeleteFunc(slices.Clone(acl.Categories), c.client.moduleAccess().HidesGroup)
 	if len(c.argv) == 2 {
 		c.reply(appendStrings(c.buffer(), categories))
 		return

@@ -19,11 +19,11 @@ func arityText(c *commandSpec) string { return command.ArityError(c.name) }
 // maxEchoedBytes limits how much client input an error reply repeats.
 const maxEchoedBytes = 128
 
-func unknownCommandText(argv [][]byte, json spec.JSONAccess) string {
+func unknownCommandText(argv [][]byte, modules spec.ModuleAccess) string {
 	if text := spec.MissingError(argv); text != "" {
 		return text
 	}
-	remedy := json.Remedy(argv)
+	remedy := modules.Remedy(argv)
 	if remedy == "" && lookup(argv[0]) != nil && lookup(argv...) == nil { // a renamed command has both
 		return "ERR unknown subcommand '" + spec.Clip(argv[1], maxEchoedBytes) + "'. Try " + strings.ToUpper(string(argv[0])) + " HELP."
 	}

@@ -54,8 +54,8 @@ type BatchHost interface {
 	BeginBatch() (micros int64, checks Checks)
 	// JobQueues is called if those conditions include CheckJobs.
 	JobQueues() JobQueues
-	// JSONAccess is called with BeginBatch.
-	JSONAccess() spec.JSONAccess
+	// ModuleAccess is called with BeginBatch.
+	ModuleAccess() spec.ModuleAccess
 }
 
 // BrokerHost provides the pub/sub broker that all sessions share.

@@ -20,7 +20,7 @@ type stepHost struct {
 	limits      *Limits
 	cluster     *Cluster
 	checksSlots bool
-	json        spec.JSONAccess
+	modules     spec.ModuleAccess
 	nested      *nestedCall // nil until the first command
 	copies      targetCopies
 }
@@ -30,7 +30,7 @@ func (h *handlers) chooseStepHost(client *clientState) *stepHost {
 	tx := &h.transaction.tx
 	host := tx.host
 	if host == nil {
-		host = &stepHost{handlers: h, limits: client.limits, cluster: client.cluster, checksSlots: client.checksSlots, json: client.hostJSON}
+		host = &stepHost{handlers: h, limits: client.limits, cluster: client.cluster, checksSlots: client.checksSlots, modules: client.hostModules}
 	}
 	if tx.open {
 		tx.host = host
@@ -49,7 +49,7 @@ func NewScriptHost(databases int) script.Host {
 // Run implements script.Host.
 func (h *stepHost) Run(store command.Store, db kv.DB, row *spec.Row, argv [][]byte) (reply command.Reply, selected kv.DB, effect func()) {
 	if h.nested == nil {
-		client := clientState{limits: h.limits, cluster: h.cluster, checksSlots: h.checksSlots, hostJSON: h.json}
+		client := clientState{limits: h.limits, cluster: h.cluster, checksSlots: h.checksSlots, hostModules: h.modules}
 		h.nested = &nestedCall{handlers: h.handlers, client: client, copies: &h.copies}
 	}
 	n := h.nested

@@ -76,7 +76,7 @@ func commandList(c *call) {
 		value := strings.ToLower(string(c.argv[4]))
 		switch {
 		case command.EqualFold(c.argv[3], "module"):
-			pick = func(cmd *commandSpec) bool { return cmd.OfJSON() && string(c.argv[4]) == jsonModule }
+			pick = inModule(string(c.argv[4]))
 		case command.EqualFold(c.argv[3], "aclcat"):
 			pick = inCategory(value)
 		case command.EqualFold(c.argv[3], "pattern"):

@@ -7,7 +7,12 @@ import (
 	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
-const jsonModuleFields = "$4 name $6 ReJSON $3 ver :80200 $4 path $0  $4 args *0"
+const (
+	jsonModuleFields  = "$4 name $6 ReJSON $3 ver :80200 $4 path $0  $4 args *0"
+	bloomModuleFields = "$4 name $2 bf $3 ver :80200 $4 path $0  $4 args *0"
+	modulesInRESP2    = "*2 *8 " + jsonModuleFields + " *8 " + bloomModuleFields
+	modulesInRESP3    = "*2 %4 " + jsonModuleFields + " %4 " + bloomModuleFields
+)
 
 // Dapr sends JSON.GET without arguments, and uses JSON unless the error starts with "ERR unknown command".
 func TestHiddenJSONIsUnknown(t *testing.T) {
@@ -15,11 +20,11 @@ func TestHiddenJSONIsUnknown(t *testing.T) {
 		needsLevel = "(this store has an older format without JSON: dsctl upgrade-format raises it)"
 		turnedOff  = "(JSON is turned off by --json-commands=false)"
 	)
-	for access, remedy := range map[spec.JSONAccess]string{
+	for access, remedy := range map[spec.ModuleAccess]string{
 		spec.JSONNeedsLevel: needsLevel, spec.JSONTurnedOff: turnedOff, spec.JSONNeedsLevel | spec.JSONTurnedOff: turnedOff,
 	} {
 		r := newRig(nil)
-		r.host.json = access
+		r.host.modules = access
 		runExchanges(t, r, []exchange{
 			{"JSON.GET", "-ERR unknown command 'JSON.GET', with args beginning with: " + remedy},
 			{"json.debug other", "-ERR unknown command 'json.debug', with args beginning with: 'other' " + remedy},
@@ -31,13 +36,13 @@ func TestHiddenJSONIsUnknown(t *testing.T) {
 			{"COMMAND INFO json.get", "*1 $-1"},
 			{"COMMAND DOCS json.get", "*0"},
 			{"COMMAND GETKEYS json.get k", "-ERR Invalid command specified"},
-			{"MODULE LIST", "*0"},
+			{"MODULE LIST", "*1 *8 " + bloomModuleFields},
 		})
-		r.host.json = spec.JSONVisible
+		r.host.modules = spec.AllVisible
 		runExchanges(t, r, []exchange{
 			{"JSON.GET", arity("json.get")},
 			{`EVAL "return redis.pcall('JSON.SET', KEYS[1], '$', 1)" 1 k`, "+OK"},
-			{"MODULE LIST", "*1 *8 " + jsonModuleFields},
+			{"MODULE LIST", modulesInRESP2},
 		})
 	}
 }
@@ -48,19 +53,19 @@ func TestListingsNameJSONOnlyIfItIsVisible(t *testing.T) {
 		"HELLO", "INFO", "INFO modules", "MULTI\r\nMODULE LIST\r\nEXEC",
 		`EVAL "return redis.call('COMMAND', 'LIST')" 0`, `EVAL "return redis.call('INFO', 'modules')" 0`,
 	} {
-		for _, access := range []spec.JSONAccess{spec.JSONVisible, spec.JSONTurnedOff} {
+		for _, access := range []spec.ModuleAccess{spec.AllVisible, spec.JSONTurnedOff} {
 			r := newRig(nil)
-			r.host.json = access
+			r.host.modules = access
 			r.feed([]byte(line + "\r\n"))
 			out := r.takeOutput()
-			named := strings.Contains(out, "json.") || strings.Contains(out, jsonModule) || strings.HasSuffix(out, "json\r\n")
-			if named != (access == spec.JSONVisible) {
+			named := strings.Contains(out, "json.") || strings.Contains(out, "ReJSON") || line == "ACL CAT" && strings.Contains(out, "json")
+			if named != (access == spec.AllVisible) {
 				t.Errorf("%s with access %d: %.200q", line, access, out)
 			}
 		}
 	}
 	r := newRig(nil)
-	r.host.json = spec.JSONTurnedOff
+	r.host.modules = spec.JSONTurnedOff
 	count, all := r.call("COMMAND", "COUNT"), r.call("COMMAND")
 	if !strings.HasPrefix(all, "*"+count[1:]) {
 		t.Errorf("COMMAND COUNT is %q, and COMMAND begins with %.9q", count, all)
@@ -70,11 +75,57 @@ func TestListingsNameJSONOnlyIfItIsVisible(t *testing.T) {
 // A restore or a copy writes documents despite the setting, but not below their format level.
 func TestToolsSeeJSONDespiteTheSetting(t *testing.T) {
 	r := newRig(nil)
-	r.host.json = spec.JSONTurnedOff
+	r.host.modules = spec.JSONTurnedOff
 	runExchanges(t, r, []exchange{
 		{"DS ANYSIZE\r\nJSON.SET k $ 1", "+OK +OK"},
 		{"RESET\r\nCOMMAND INFO json.get", "+RESET *1 $-1"},
 	})
-	r.host.json = spec.JSONTurnedOff | spec.JSONNeedsLevel
+	r.host.modules = spec.JSONTurnedOff | spec.JSONNeedsLevel
 	runExchanges(t, r, []exchange{{"DS ANYSIZE\r\nCOMMAND INFO json.get", "+OK *1 $-1"}})
+}
+
+func TestBloomFiltersAreUnknownBelowTheirLevel(t *testing.T) {
+	const remedy = "(this store has an older format without Bloom filters: dsctl upgrade-format raises it)"
+	r := newRig(nil)
+	r.host.modules = spec.BloomNeedsLevel
+	runExchanges(t, r, []exchange{
+		{"BF.ADD", "-ERR unknown command 'BF.ADD', with args beginning with: " + remedy},
+		{"DS ANYSIZE\r\nBF.CARD k", "+OK -ERR unknown command 'BF.CARD', with args beginning with: 'k' " + remedy},
+		{"MULTI\r\nBF.CARD k", "+OK -ERR unknown command 'BF.CARD', with args beginning with: 'k' " + remedy},
+		{"EXEC", "-EXECABORT Transaction discarded because of previous errors."},
+		{`EVAL "return redis.pcall('BF.CARD', KEYS[1])" 1 k`, "-ERR Unknown Redis command called from script " + remedy},
+		{"COMMAND INFO bf.add", "*1 $-1"},
+		{"ACL CAT bloom", "-ERR Unknown category 'bloom'"},
+		{"MODULE LIST", "*1 *8 " + jsonModuleFields},
+	})
+	for line, name := range map[string]string{
+		"COMMAND": "bf.add", "COMMAND DOCS": "bf.add", "COMMAND LIST FILTERBY MODULE bf": "bf.add", "ACL CAT": "bloom",
+		"ACL CAT bloom": "bf.add", "ACL CAT write": "bf.add", "HELLO": "\nbf\r", "INFO modules": "name=bf,",
+	} {
+		for _, r.host.modules = range []spec.ModuleAccess{spec.AllVisible, spec.BloomNeedsLevel} {
+			r.feed([]byte(line + "\r\n"))
+			if out := r.takeOutput(); strings.Contains(out, name) != (r.host.modules == spec.AllVisible) {
+				t.Errorf("%s with access %d: %.200q", line, r.host.modules, out)
+			}
+		}
+	}
+}
+
+func TestBloomRepliesInBothProtocols(t *testing.T) {
+	r := newRig(nil)
+	runExchanges(t, r, []exchange{
+		{"BF.INSERT k CAPACITY 2 NONSCALING ITEMS a", "*1 :1"},
+		{"BF.MADD k a b c d", "*3 :0 :1 -ERR non scaling filter is full"},
+		{"BF.INFO k", "*10 +Capacity :2 +Size :104 +Number of filters :1 +Number of items inserted :2 +Expansion rate $-1"},
+		{"BF.INFO k items", "*1 :2"},
+		{`EVAL "return redis.call('BF.EXISTS', KEYS[1], 'c') + redis.call('BF.INFO', KEYS[1], 'items')[1]" 1 k`, ":2"},
+		{`EVAL "redis.setresp(3) return tostring(redis.call('BF.EXISTS', KEYS[1], 'a'))" 1 k`, "$4 true"},
+		{"TYPE k", "+MBbloom--"},
+	})
+	r.call("HELLO", "3")
+	runExchanges(t, r, []exchange{
+		{"BF.ADD k a\r\nBF.MEXISTS k a c", "#f *2 #t #f"},
+		{"BF.INFO k", "%5 +Capacity :2 +Size :104 +Number of filters :1 +Number of items inserted :2 +Expansion rate _"},
+		{"MULTI\r\nBF.ADD new a\r\nBF.INFO new items\r\nEXEC", "+OK +QUEUED +QUEUED *2 #t %1 +Number of items inserted :1"},
+	})
 }

@@ -31,7 +31,7 @@ type testHost struct {
 	counters     *Counters
 	suspects     []Suspicion
 	flushes      []string
-	json         spec.JSONAccess
+	modules      spec.ModuleAccess
 	full         bool   // see CheckMaxMemory
 	pause        Checks // see CheckPauseWrites
 	durable      bool   // users, settings and code are stored
@@ -65,7 +65,7 @@ func (h *testHost) TakeMessages(step.ConnID) []*pubsub.Message {
 	return list
 }
 func (h *testHost) WithBroker(f func(*pubsub.Broker)) { f(h.broker) }
-func (h *testHost) JSONAccess() spec.JSONAccess       { return h.json }
+func (h *testHost) ModuleAccess() spec.ModuleAccess   { return h.modules }
 func (*testHost) JobQueues() JobQueues                { return JobQueues{} }
 
 func (h *testHost) BeginBatch() (int64, Checks) {

@@ -41,7 +41,7 @@ type sessionClient struct {
 }
 
 func (f *frontEnd) BeginBatch() (int64, resp.Checks)       { return 0, 0 }
-func (f *frontEnd) JSONAccess() spec.JSONAccess            { return spec.JSONVisible }
+func (f *frontEnd) ModuleAccess() spec.ModuleAccess        { return spec.AllVisible }
 func (f *frontEnd) Role() status.Role                      { return status.Primary }
 func (f *frontEnd) Standby() *health.Standby               { return nil }
 func (f *frontEnd) Micros() int64                          { return 0 }

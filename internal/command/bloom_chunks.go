@@ -1,0 +1,85 @@
+package command
+
+import "github.com/distributedstorage/ds/internal/kv/bloom"
+
+// BF.SCANDUMP and BF.LOADCHUNK move a Bloom filter in chunks. The header has the cursor 1. Any other chunk is a
+// range of one layer's bytes, and its cursor is the offset of its end plus 1.
+
+const (
+	headerCursor  = 1
+	maxChunkBytes = 1 << 20
+)
+
+func chunkReply(cursor uint64, chunk []byte) Reply {
+	return aggregateReply(Array, intReply(int64(cursor)), Reply{Kind: Bulk, Bytes: chunk})
+}
+
+func bloomScanDump(r *Record, args [][]byte, e *Env) Reply {
+	cursor, isNumber := ParseInt(args[0])
+	f := r.openFilter(e)
+	switch {
+	case f == nil:
+		return wrongType
+	case !r.Live:
+		return r.lookedUp(filterNotFound)
+	case !isNumber:
+		return r.lookedUp(errorReply("Second argument must be numeric"))
+	case cursor == 0:
+		return r.lookedUp(chunkReply(headerCursor, f.AppendHeader(nil)))
+	}
+	from := uint64(cursor - 1)
+	to := f.ChunkEnd(from, uint64(min(maxChunkBytes, e.MaxValue)))
+	if to == 0 {
+		return r.lookedUp(chunkReply(0, nil))
+	}
+	return r.lookedUp(chunkReply(to+1, f.bits.copyRange(int(from), int(to))))
+}
+
+func bloomLoadChunk(r *Record, args [][]byte, e *Env) Reply {
+	cursor, isNumber := ParseInt(args[0])
+	f, problem := r.openFilter(e), ""
+	switch {
+	case !isNumber:
+		return errorReply("ERR Second argument must be numeric")
+	case f == nil:
+		return wrongType
+	case r.Live:
+		problem = f.loadBits(cursor, args[1])
+	case cursor == headerCursor:
+		problem = f.loadHeader(args[1])
+	default:
+		return filterNotFound
+	}
+	if problem != "" {
+		return errorReply(problem)
+	}
+	r.saveFilter(f)
+	return Reply{Kind: OK}
+}
+
+const errBadChunk = "ERR received bad data"
+
+func (f *filter) loadHeader(header []byte) (problem string) {
+	parsed, err := bloom.ParseHeader(header)
+	if err != nil {
+		return errBadChunk + ": " + err.Error()
+	}
+	f.create(parsed)
+	return ""
+}
+
+func (f *filter) loadBits(cursor int64, chunk []byte) (problem string) {
+	size := uint64(len(chunk))
+	if cursor <= int64(size) {
+		return errBadChunk
+	}
+	from := uint64(cursor-1) - size
+	switch {
+	case from >= f.Bytes():
+		return "ERR invalid offset - no link found"
+	case f.ChunkEnd(from, size) != from+size:
+		return "ERR invalid chunk - Too big for current filter"
+	}
+	f.bits.writeAt(chunk, int(from))
+	return ""
+}

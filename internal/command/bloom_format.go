@@ -1,0 +1,136 @@
+package command
+
+import (
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/bloom"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+// filter is an open Bloom filter. It is a collection with two trees:
+//
+//	tree 0  the bits of all layers, as the pieces of a paged string. Those without a piece are zero
+//	tree 1  the settings, and then one item for each layer. They have no keys, and are encoded as in a header
+//
+// So an empty filter of any capacity takes no space, and an add rewrites one small item beside its bits.
+type filter struct {
+	bloom.Filter // without layers if the key does not exist, or if their page is missing
+	bits         *pieces
+}
+
+const layerTree = 1
+
+// openFilter returns the record's filter, or nil if the key has another type.
+func (r *Record) openFilter(e *Env) *filter {
+	if r.Live && r.Type != kv.TypeBloom {
+		return nil
+	}
+	return readFilter(e.Trees.Open(r.Value), e)
+}
+
+// readFilter reads the settings and the layers of a collection.
+func readFilter(c *tree.Collection, e *Env) *filter {
+	f := &filter{bits: &pieces{c: c, e: e, size: e.Trees.Cache.PieceBytes(), length: unknownLength}}
+	settings, found := c.At(layerTree, 0)
+	if !found {
+		return f
+	}
+	count := c.Len(layerTree) - 1
+	layers := make([]bloom.Layer, 0, count)
+	for it := range c.Items(layerTree, 1, 1+count) {
+		layers = append(layers, bloom.DecodeLayer(it.Value))
+	}
+	if len(layers) == count {
+		f.Filter = bloom.Filter{Settings: bloom.DecodeSettings(settings.Value), Layers: layers}
+	}
+	return f
+}
+
+// hasLayers reports whether the filter exists and was read.
+func (f *filter) hasLayers() bool { return len(f.Layers) > 0 }
+
+// create gives an empty collection the settings and the layers of a valid filter.
+func (f *filter) create(from bloom.Filter) {
+	f.Filter = from
+	f.bits.c.Insert(layerTree, 0, tree.Item{Value: f.Settings.Append(nil)})
+	f.storeLayers(0)
+}
+
+// storeLayers writes the items of the layers from an index on.
+func (f *filter) storeLayers(from int) {
+	c := f.bits.c
+	for i := from; i < len(f.Layers); i++ {
+		it := tree.Item{Value: f.Layers[i].Append(nil)}
+		if rank := 1 + i; rank < c.Len(layerTree) {
+			c.Replace(layerTree, rank, it)
+		} else {
+			c.Insert(layerTree, rank, it)
+		}
+	}
+}
+
+// saveFilter writes the filter that openFilter returned, if it has changed, and keeps the expiry.
+func (r *Record) saveFilter(f *filter) {
+	if f.bits.c.Changed() {
+		r.putCollection(kv.TypeBloom, f.bits.c)
+	}
+}
+
+// contains reports whether any layer has all bits of an item.
+func (f *filter) contains(h bloom.Hash) bool {
+	start := f.Bytes()
+	for i := range slices.Backward(f.Layers) { // the later layers have more items
+		start -= f.Layers[i].Bytes
+		if f.layerContains(&f.Layers[i], start, h) {
+			return true
+		}
+	}
+	return false
+}
+
+// layerContains is contains for the layer that starts at an offset. While pages are missing, a zero proves
+// nothing. Then it reads all bits, so that one round trip fetches their pages.
+func (f *filter) layerContains(l *bloom.Layer, start uint64, h bloom.Hash) bool {
+	hasAll := true
+	for i := range l.Hashes {
+		offset, mask := l.Locate(h, i)
+		hasAll = f.readByte(int(start+offset))&mask != 0 && hasAll
+		if !hasAll && !f.bits.e.Trees.Lacks() {
+			break
+		}
+	}
+	return hasAll
+}
+
+// add sets the bits of an item, unless the filter contains it. The caller must store the changed layers.
+func (f *filter) add(h bloom.Hash) (added bool, err error) {
+	if f.contains(h) {
+		return false, nil
+	}
+	err = f.MakeRoom()
+	if err != nil {
+		return false, err
+	}
+	last := f.Last()
+	start := f.Bytes() - last.Bytes
+	for i := range last.Hashes {
+		offset, mask := last.Locate(h, i)
+		f.setBit(int(start+offset), mask)
+	}
+	last.Items++
+	return true, nil
+}
+
+func (f *filter) readByte(offset int) byte {
+	var b [1]byte
+	f.bits.copyTo(b[:], offset)
+	return b[0]
+}
+
+func (f *filter) setBit(offset int, mask byte) {
+	old := f.readByte(offset)
+	if old&mask == 0 {
+		f.bits.writeAt([]byte{old | mask}, offset)
+	}
+}

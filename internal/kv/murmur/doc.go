@@ -1,0 +1,2 @@
+// Package murmur implements the hash function of Redis' HyperLogLog sketches and Bloom filters.
+package murmur

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // Rejected is a user in the ACL file or journal that could not be loaded. The user has no access.
@@ -188,18 +190,26 @@ func (us *Users) survivesSave(u *User) bool {
 	return !strings.Contains(line, "\n") && loaded != nil && name == u.Name && loaded.equal(u)
 }
 
-// Snapshot returns all users in the ACL file format, for Restore.
-func (us *Users) Snapshot() string { return us.format(true) }
+// Snapshot returns all users in the ACL file format, for Restore. Release 0.5.0 can load them.
+func (us *Users) Snapshot() string { return us.format(true, true) }
 
 // FileContents returns the ACL file for Load. If the process was started with a password, the default user
 // is omitted, because the router would not start with both. Snapshot has the changes to that user.
-func (us *Users) FileContents() string { return us.format(us.password == "") }
+//
+// From the format level that excludes release 0.5.0, the rules have the names that Redis knows.
+func (us *Users) FileContents(level kv.FormatLevel) string {
+	return us.format(us.password == "", level < kv.LevelSites)
+}
 
-func (us *Users) format(withDefault bool) string {
+func (us *Users) format(withDefault, inStoredForm bool) string {
 	var b strings.Builder
 	for _, u := range us.All() {
 		if _, rejected := us.rejected[u.Name]; !rejected && (withDefault || u.Name != Default) {
-			b.WriteString(u.String())
+			line := u.line
+			if inStoredForm {
+				line = u.storedLine
+			}
+			b.WriteString(line)
 			b.WriteByte('\n')
 		}
 	}

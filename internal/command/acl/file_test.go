@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/command/spec"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -48,7 +49,7 @@ func TestSaveAndLoadAreInverse(t *testing.T) {
 				accepted++
 			}
 		}
-		text := us.FileContents()
+		text := us.FileContents(kv.NewestLevel)
 		fromFile, fromJournal := New(""), New("")
 		if err := fromFile.Load("f", text); err != nil {
 			t.Fatalf("seed %d: %v\n%s", seed, err, text)
@@ -121,7 +122,7 @@ func TestSavingIsLinear(t *testing.T) {
 	for i := range 1000 {
 		us.Set(fmt.Sprint("u", i), nil)
 	}
-	if allocations := testing.AllocsPerRun(1, func() { _ = us.FileContents() }); allocations > 100 {
+	if allocations := testing.AllocsPerRun(1, func() { _ = us.FileContents(kv.NewestLevel) }); allocations > 100 {
 		t.Errorf("saving 1000 users takes %v allocations", allocations)
 	}
 }

@@ -11,8 +11,13 @@ import (
 // rule may name them and those in spec.Missing, so that the ACL files of those servers load. Any other
 // unknown name is an error: a misspelled "-flushal" must not leave FLUSHALL allowed.
 var unsupportedNames = strings.Fields(`
-	@cms @cuckoo @graph @search @tdigest @timeseries @topk @vectorset
+	@array @cms @cuckoo @graph @search @tdigest @timeseries @topk @vectorset
 	client|import-source clusterscan commandlog hotkeys sentinel sflush trimslots xcfgset
+	backup blmovem himport increx lmovem sdiffcard sunioncard xidmprecord xnack
+	cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations cluster|migrateslots cluster|migration
+	cluster|syncslots
+	arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop
+	arring arscan arseek arset
 	vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim`)
 
 // isUnsupported reports whether name, in lower case, is a command, subcommand or category that only other

@@ -19,6 +19,7 @@ type User struct {
 
 	unrestricted bool   // all commands, keys and channels are allowed
 	line         string // cached result of String
+	storedLine   string // cached result of formatStored
 }
 
 // Rule errors, worded as in Redis.
@@ -105,7 +106,7 @@ func (u *User) withRules(rules []string, allChannels bool) (changed *User, at, t
 	}
 	s := c.Selectors[0]
 	c.unrestricted = s.allCommands() && s.allKeys() && s.allChannels()
-	c.line = c.format()
+	c.line, c.storedLine = c.format(), c.formatStored()
 	return c, "", ""
 }
 

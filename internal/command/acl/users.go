@@ -45,6 +45,7 @@ func (us *Users) initialDefault() *User {
 func (us *Users) newUser(name string) *User {
 	u := &User{Name: name, Selectors: []*Selector{newSelector(us.AllChannels)}}
 	u.line = u.format()
+	u.storedLine = u.line
 	return u
 }
 
@@ -130,7 +131,7 @@ func (us *Users) Set(name string, rules []string) string {
 	_, wasRejected := us.rejected[name]
 	changesNoUser := !wasRejected && (old == nil || old.String() == u.String())
 	if changesNoUser && name != Default {
-		us.additions = append(us.additions, u.String())
+		us.additions = append(us.additions, u.storedLine)
 	}
 	us.byName[name] = u
 	delete(us.rejected, name)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command/acl"
 	"github.com/distributedstorage/ds/internal/frontend/resp"
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // users holds a Server's ACL users, and loads and persists them.
@@ -179,16 +180,16 @@ func (h *host) SaveUsers() (configured bool, err error) {
 	if h.users.path == "" || len(h.cfg.Routers()) > 0 {
 		return h.Durable(), nil
 	}
-	return true, h.users.save()
+	return true, h.users.save(h.cfg.Level())
 }
 
 // save writes the file, and bases the stored users on it, so that the next start does not take it for an
 // edit by the operator.
-func (u *users) save() error {
+func (u *users) save(level kv.FormatLevel) error {
 	u.fileMu.Lock()
 	defer u.fileMu.Unlock()
 	var text string
-	u.withUsers(func(us *acl.Users) { text = us.FileContents() })
+	u.withUsers(func(us *acl.Users) { text = us.FileContents(level) })
 	own := acl.New("")
 	if err := own.LoadAtStart(u.path, text); err != nil {
 		return err

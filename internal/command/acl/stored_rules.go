@@ -1,0 +1,70 @@
+package acl
+
+import (
+	"slices"
+	"strings"
+
+	_ "embed" // for names_0.5.0.txt
+
+	"github.com/distributedstorage/ds/internal/command/spec"
+)
+
+// A store below kv.LevelSites may return to release 0.5.0, which locks a user out if one of its rules has an unknown
+// name. That release takes any name with a dot for the command of a module: it keeps the rule in its place, without
+// effect. So a newer name is stored with a prefix that has a dot, and "-xnack" becomes "-newer.xnack". The rule then
+// survives a downgrade, changes of the user there, and the next upgrade.
+//
+// Rejected: refusing such rules, because the ACL file of a later Redis would not load; and leaving them out, because
+// the next upgrade would then allow a command that was denied.
+const newerPrefix = "newer."
+
+//go:embed names_0.5.0.txt
+var earlierNamesText string
+
+// earlierNames are the sorted names without a dot that release 0.5.0 accepts. They never change, so a command or
+// category that is added to the store counts as newer by itself.
+var earlierNames = strings.Fields(earlierNamesText)
+
+// isNewer reports whether release 0.5.0 may reject a rule for a valid target.
+func isNewer(target string) bool {
+	name, _, _ := strings.Cut(target, "|")
+	if strings.Contains(name, ".") {
+		return false
+	}
+	if row := spec.Named(name); row != nil && len(row.Subcommands) > 0 {
+		name = target
+	}
+	_, isEarlier := slices.BinarySearch(earlierNames, name)
+	return !isEarlier
+}
+
+// encodeRule returns the stored form of a command rule.
+func encodeRule(rule string) string {
+	if isNewer(rule[1:]) {
+		return rule[:1] + newerPrefix + rule[1:]
+	}
+	return rule
+}
+
+// decodeRule is the inverse of encodeRule. It keeps the prefix of a name that only a later release knows.
+func decodeRule(rule string) string {
+	target, hasPrefix := strings.CutPrefix(rule[1:], newerPrefix)
+	if hasPrefix && isNewer(target) && validateTarget(rule[0] == '+', target) == "" {
+		return rule[:1] + target
+	}
+	return rule
+}
+
+// formatStored is like format, with the stored form of each rule.
+func (u *User) formatStored() string {
+	stored := *u
+	stored.Selectors = nil
+	for _, s := range u.Selectors {
+		encoded := &Selector{keys: s.keys, channels: s.channels}
+		for _, rule := range s.rules {
+			encoded.rules = append(encoded.rules, encodeRule(rule))
+		}
+		stored.Selectors = append(stored.Selectors, encoded)
+	}
+	return stored.format()
+}

@@ -90,6 +90,31 @@ func parseFields(args [][]byte, badCount string) (names [][]byte, text string) {
 	return args[2:], ""
 }
 
+// The options that may precede or follow the fields.
+var (
+	hexpireWords = []string{"nx", "xx", "gt", "lt"}
+	hgetexWords  = []string{"ex", "px", "exat", "pxat", "persist"}
+	hsetexWords  = []string{"ex", "px", "exat", "pxat", "keepttl", "fnx", "fxx"}
+)
+
+// moveFieldsLast returns args with "FIELDS numfields field..." at the end, if one of the options follows that block.
+// Each field has width arguments. It does not modify args.
+func moveFieldsLast(args [][]byte, width int, options []string) [][]byte {
+	start := slices.IndexFunc(args, func(word []byte) bool { return EqualFold(word, "fields") })
+	if start < 0 || start+1 == len(args) {
+		return args
+	}
+	count, ok := ParseInt(args[start+1])
+	if !ok || count < 1 || count > int64(len(args)) {
+		return args
+	}
+	end := start + 2 + int(count)*width
+	if end >= len(args) || !slices.ContainsFunc(options, func(option string) bool { return EqualFold(args[end], option) }) {
+		return args
+	}
+	return slices.Concat(args[:start], args[end:], args[start:end])
+}
+
 // replyPerField returns an array with the result of visit for each existing field, and fieldMissing for the
 // others.
 func (h *hash) replyPerField(names [][]byte, visit func(rank int, key []byte, f field) int64) Reply {
@@ -129,11 +154,12 @@ func hexpire(name string, unit timeUnit) keyHandler {
 		if text != "" {
 			return errorReply(text)
 		}
+		args = moveFieldsLast(args[1:], 1, hexpireWords)
 		var condition Flag
-		if i := slices.IndexFunc([]string{"nx", "xx", "gt", "lt"}, func(word string) bool { return EqualFold(args[1], word) }); i >= 0 {
+		if i := slices.IndexFunc(hexpireWords, func(word string) bool { return EqualFold(args[0], word) }); i >= 0 {
 			condition, args = [...]Flag{NX, XX, GT, LT}[i], args[1:]
 		}
-		names, text := parseFields(args[1:], "ERR Parameter `numFields` should be greater than 0")
+		names, text := parseFields(args, "ERR Parameter `numFields` should be greater than 0")
 		if text != "" {
 			return errorReply(text)
 		}
@@ -188,6 +214,7 @@ func hpersist(h hash, args [][]byte) Reply {
 func hgetDel(h hash, args [][]byte) Reply { return h.getAndExpire(args, h.now) }
 
 func hgetEX(h hash, args [][]byte) Reply {
+	args = moveFieldsLast(args, 1, hgetexWords)
 	unit, ok := parseTimeOption(args[0])
 	switch {
 	case EqualFold(args[0], "persist"):
@@ -236,6 +263,7 @@ type hsetexOptions struct {
 
 // parse returns an error reply, or "".
 func (o *hsetexOptions) parse(args [][]byte, now int64, e *Env) (text string) {
+	args = moveFieldsLast(args, 2, hsetexWords)
 	for ; len(args) > 0 && !EqualFold(args[0], "fields") && text == ""; args = args[1:] {
 		unit, timed := parseTimeOption(args[0])
 		keeps, absent, present := EqualFold(args[0], "keepttl"), EqualFold(args[0], "fnx"), EqualFold(args[0], "fxx")

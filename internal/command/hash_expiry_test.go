@@ -59,6 +59,26 @@ func TestFieldExpiryCommands(t *testing.T) {
 }
 
 // Stored hashes with expiring fields must stay readable.
+func TestOptionsMayFollowTheFields(t *testing.T) {
+	s := newPagedKeyspace(t, inMemory)
+	s.now = 10_000
+	s.expectReplies(`
+		hsetex h fields 2 a 1 ex 5 px 700 → 1
+		hpttl h fields 2 a ex → [700 700]
+		hsetex h fnx fields 1 a 2 keepttl → 0
+		hsetex h ex 1 fields 1 a 2 px 1 → ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified
+		hsetex h fields 1 a 2 b 3 → ERR wrong number of arguments for 'hsetex' command
+		hsetex h fields 1 a 2 ex → ERR value is not an integer or out of range
+		hgetex h fields 1 a persist → [1]
+		hpexpire h 900 fields 2 a ex nx → [1 0]
+		hpexpire h 900 fields 2 a nx → [1 -2]
+		hgetex h fields 1 ex px 300 → [5]
+		hpttl h fields 2 a ex → [900 300]
+		hgetex h fields 1 a ex → ERR value is not an integer or out of range
+		hexpire h 1 nx fields 1 a xx → ERR Mandatory argument FIELDS is missing or not at the right position
+		hexpire h 1 fields 9223372036854775807 a nx → ERR The ` + "`numfields`" + ` parameter must match the number of arguments`)
+}
+
 func TestFieldExpiryFormat(t *testing.T) {
 	s := newPagedKeyspace(t, inMemory)
 	s.expectReplies("hsetex h pxat 258 fields 1 a 1 → 1\npexpireat h 512 → 1")

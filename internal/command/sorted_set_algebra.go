@@ -12,14 +12,16 @@ import (
 
 // The commands that combine sets and sorted sets.
 var (
-	_ = registerOnKeys(Command{Name: "zunion", MinArgsForValue: 2}, zcombine(zsetUnion))
-	_ = registerOnKeys(Command{Name: "zinter", MinArgsForValue: 2}, zcombine(zsetIntersection))
+	_ = registerOnKeys(Command{Name: "zunion", Differs: aggregatesByCount, MinArgsForValue: 2}, zcombine(zsetUnion))
+	_ = registerOnKeys(Command{Name: "zinter", Differs: aggregatesByCount, MinArgsForValue: 2}, zcombine(zsetIntersection))
 	_ = registerOnKeys(Command{Name: "zdiff", MinArgsForValue: 2}, zcombine(zsetDifference))
-	_ = registerOnKeys(Command{Name: "zunionstore"}, zcombineAndStore(zsetUnion, "zunionstore"))
-	_ = registerOnKeys(Command{Name: "zinterstore"}, zcombineAndStore(zsetIntersection, "zinterstore"))
+	_ = registerOnKeys(Command{Name: "zunionstore", Differs: aggregatesByCount}, zcombineAndStore(zsetUnion, "zunionstore"))
+	_ = registerOnKeys(Command{Name: "zinterstore", Differs: aggregatesByCount}, zcombineAndStore(zsetIntersection, "zinterstore"))
 	_ = registerOnKeys(Command{Name: "zdiffstore"}, zcombineAndStore(zsetDifference, "zdiffstore"))
 	_ = registerOnKeys(Command{Name: "zintercard"}, zintercard)
 )
+
+const aggregatesByCount = "also supports `AGGREGATE COUNT` of Redis 8.8."
 
 type zsetOperation uint8
 
@@ -32,13 +34,14 @@ const (
 // operand is a set or a sorted set in a zsetQuery.
 type operand struct {
 	*tree.Collection
-	weight float64
+	weight        float64
+	ignoresScores bool // every member counts as 1
 }
 
 // weigh returns the weighted score, given the value of an item in byMember. The members of a set have none,
 // and count as 1.
 func (o operand) weigh(value []byte) float64 {
-	if len(value) == 0 {
+	if len(value) == 0 || o.ignoresScores {
 		return o.weight
 	}
 	return float64(o.weight * decodeScore(value)) // the conversion prevents a fused multiply-add
@@ -67,7 +70,7 @@ func (q *zsetQuery) prepare(rs []*Record, options [][]byte, e *Env) string {
 		if c == nil {
 			return ErrWrongType
 		}
-		q.operands = append(q.operands, operand{c, 1})
+		q.operands = append(q.operands, operand{Collection: c, weight: 1})
 	}
 	q.aggregate = sumScores
 	for len(options) > 0 {
@@ -95,6 +98,9 @@ func (q *zsetQuery) parseOption(word []byte, args [][]byte) (used int, text stri
 		}
 		return len(q.operands), ""
 	case weighs && len(args) > 0 && EqualFold(word, "aggregate"):
+		for i := range q.operands {
+			q.operands[i].ignoresScores = EqualFold(args[0], "count")
+		}
 		if q.aggregate = parseAggregate(args[0]); q.aggregate != nil {
 			return 1, ""
 		}
@@ -113,7 +119,7 @@ func (q *zsetQuery) parseOption(word []byte, args [][]byte) (used int, text stri
 // parseAggregate returns nil for an unknown name. MIN and MAX ignore a score that is NaN.
 func parseAggregate(name []byte) func(total, score float64) float64 {
 	switch {
-	case EqualFold(name, "sum"):
+	case EqualFold(name, "sum"), EqualFold(name, "count"):
 		return sumScores
 	case EqualFold(name, "min"):
 		return func(total, score float64) float64 { return min(total, orIfNaN(score, total)) }

@@ -22,6 +22,8 @@ func TestSortedSetCommands(t *testing.T) {
 	for _, script := range []string{
 		abc + "zadd k ch 1 a 5 b 4 d → 2|zadd k gt ch 0 a 6 b → 1|zadd k xx incr 1 e → nil|zadd k lt incr 1 a → nil|zrange k 0 -1 withscores → [a 1 c 3 d 4 b 6]",
 		"zadd k ch 1 a 2 a 1 a → 3|zrange k 0 -1 withscores → [a 1]|zadd k 2 a 1 a 2 b → 1|zrange k 0 -1 → [a b]|zadd new xx 1 a → 0|exists new → 0",
+		abc + "sadd s b x → 2|zunion 2 k s aggregate count withscores → [a 1 c 1 x 1 b 2]|zinter 2 k s aggregate count aggregate max withscores → [b 2]",
+		abc + "zadd j inf b → 1|zinterstore d 2 k j aggregate count weights 2 5 → 1|zscore d b → 7|zunionstore d 2 k j weights 2 5 aggregate count → 3|zmscore d a b → [2 7]",
 		"zincrby k inf a → inf|zincrby k -inf a → ERR resulting score is not a number (NaN)|zscore k a → inf|zmscore k b a → [nil inf]",
 		"zadd k 1 a x b → " + ErrNotFloat + "|zadd k nx 1 → " + ErrSyntax + "|zadd k 1 a 1 " + strings.Repeat("m", 1001) + " → " + ErrTooLong + "|zcard k → 0",
 		"set k v → OK|zadd k x a → " + ErrNotFloat + "|zcount k x 1 → ERR min or max is not a float|zcard k → " + ErrWrongType + "|zunion 1 k x → " + ErrWrongType,

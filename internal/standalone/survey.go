@@ -95,7 +95,7 @@ func readFile(ctx context.Context, path string, read func(*os.File) error) error
 }
 
 func (s *survey) readAppendOnly(file *os.File) error {
-	dumpBytes, err := aof.MeasureDump(file)
+	dumpBytes, _, err := aof.MeasureDump(file)
 	if err == nil && dumpBytes > 0 {
 		err = s.readDump(io.NewSectionReader(file, 0, dumpBytes))
 	}

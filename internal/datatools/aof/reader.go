@@ -12,17 +12,17 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
 
-// MeasureDump returns the length of the dump with which a file begins, or 0.
-func MeasureDump(file io.Reader) (int64, error) {
+// MeasureDump returns the length of the dump with which a file begins, or 0, and the server that has written it.
+func MeasureDump(file io.Reader) (int64, rdb.Origin, error) {
 	in := bufio.NewReaderSize(file, 256<<10)
 	if head, _ := in.Peek(16); !rdb.HasMagic(string(head)) {
-		return 0, nil
+		return 0, rdb.Origin{}, nil
 	}
 	records, err := rdb.NewReader(dump.RDBSource{Reader: in})
 	for r := new(dump.Record); r != nil && err == nil; {
 		r, err = records.Next()
 	}
-	return records.Offset(), err
+	return records.Offset(), records.Origin(), err
 }
 
 // ErrTruncated means that a file ends within a command or a transaction, as after a crash of Redis.

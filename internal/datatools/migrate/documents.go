@@ -6,6 +6,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/rdb"
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
 
@@ -61,4 +62,9 @@ func (n *node) readHiddenDocument(r *record, refusal respcodec.Reply, visit func
 // 3, not 3.0. So a document that it has changed is read again.
 func (n *node) isValkey() bool {
 	return n.Hello.Field("server").Text == "valkey" || n.info["valkey_version"] != ""
+}
+
+// emptiedRoot returns how the server runs JSON.DEL.
+func (n *node) emptiedRoot() dump.EmptiedRoot {
+	return dump.EmptiedRootOf(rdb.Origin{Version: n.info["redis_version"], IsValkey: n.isValkey()})
 }

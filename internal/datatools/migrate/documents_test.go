@@ -90,6 +90,21 @@ func (p *jsonPrimary) write(command, replicated string) {
 	p.offset += n
 }
 
+func TestLastMemberIsDeletedAsInTheSource(t *testing.T) {
+	t.Parallel()
+	for version, c := range map[string]struct{ effect, want string }{
+		"7.2.4": {"JSON.CLEAR doc", "[[]]"}, "8.0.0": {"DEL doc", "[<nil>]"},
+	} {
+		source, store := startJSONPrimary(t, "redis_version:"+version, "[1]"), startStore(t, embed.RouterConfig{})
+		m := newMigration(t, source.proxyAddr, store.addr, replicating).start().awaitSync()
+		source.write(c.effect, "JSON.DEL doc $[0]")
+		m.awaitSync()
+		require.Equal(t, store.do(0, "JSON.MGET doc ."), c.want)
+		require.Equal(t, strings.Contains(store.do(0, "INFO commandstats"), "json.del"), true)
+		m.cutOver()
+	}
+}
+
 func TestDocumentsAreReplicated(t *testing.T) {
 	t.Parallel()
 	source, store := startJSONPrimary(t, "", "[2.50,[]]"), startStore(t, embed.RouterConfig{})

@@ -40,6 +40,8 @@ type operation struct {
 	writes, reads []keyRef
 	refusal       string // why the store can't run it, as a reason for leaving its keys out
 	continues     bool   // the next operation belongs to the same transaction of the source
+	// emptiedRoot is how the source runs JSON.DEL.
+	emptiedRoot dump.EmptiedRoot
 	// loads means that it helps to copy a key as a whole, so the key may have had this state before.
 	loads bool
 	// expiry and fieldExpiry are the times that it gives to the key and to some fields, or 0.
@@ -84,6 +86,7 @@ type translator struct {
 	clockShift int64 // see node.clockShift
 
 	rereadsDocuments bool // see node.isValkey
+	emptiedRoot      dump.EmptiedRoot
 }
 
 // translate returns the operations for a write command, which has at least one argument. It returns nil for a
@@ -298,7 +301,7 @@ func (t translator) lookUp(words []string) (o operation, known bool) {
 	if row == nil || !row.AcceptsArgCount(len(argv)) || row.NumKeys > 0 && row.CheckNumKeys(argv) != "" {
 		return o, false
 	}
-	o = operation{db: t.db, words: words}
+	o = operation{db: t.db, words: words, emptiedRoot: t.emptiedRoot}
 	for i, flags := range row.KeyFlags(argv) {
 		if key := (keyRef{t.db, words[i]}); strings.HasPrefix(flags, "RO") {
 			o.reads = append(o.reads, key)

@@ -169,7 +169,7 @@ func (a *applier) commitDraft(d *draft, batch []operation) (applied int, refusal
 	}
 	var stepAt, receiptAt []int // among the replies
 	for _, s := range d.steps {
-		stepAt = append(stepAt, addInDB(s.db, s.words...))
+		stepAt = append(stepAt, addInDB(s.db, s.emptiedRoot.Translate(s.words)...))
 	}
 	forEachDatabase(d.writtenKeys(), func(db int, names []string) {
 		a.usedDBs[db] = true

@@ -27,7 +27,7 @@ const replayBytes = 4 << 20
 // may renew a key that has expired by now.
 func Replay(ctx context.Context, a Address, files []string, o Options) (commands int64, err error) {
 	a.anySize = true
-	r := &replay{Options: o, to: a}
+	r := &replay{Options: o, to: a, deletions: newDeletionReplay(files)}
 	for i, path := range files {
 		if err := r.loadFile(ctx, path); errors.Is(err, aof.ErrTruncated) && i == len(files)-1 {
 			o.Note(fmt.Sprintf("%s: %v, which is left out, as in Redis", path, err))
@@ -41,8 +41,9 @@ func Replay(ctx context.Context, a Address, files []string, o Options) (commands
 // replay is the state of Replay.
 type replay struct {
 	Options
-	to       Address
-	commands int64
+	to        Address
+	commands  int64
+	deletions deletionReplay
 }
 
 func (r *replay) loadFile(ctx context.Context, path string) error {
@@ -51,7 +52,8 @@ func (r *replay) loadFile(ctx context.Context, path string) error {
 		return err
 	}
 	defer file.Close()
-	dumpBytes, err := aof.MeasureDump(contextReader{ctx, file})
+	dumpBytes, origin, err := aof.MeasureDump(contextReader{ctx, file})
+	r.deletions.learnOrigin(origin)
 	if err == nil && dumpBytes > 0 {
 		open := func(context.Context) (dump.Reader, error) { return dump.Open(io.NewSectionReader(file, 0, dumpBytes)) }
 		_, err = RestoreFrom(ctx, r.to, Source{Name: "its dump", Open: open}, Policy{Mode: ReplaceExisting}, r.Options)
@@ -131,7 +133,7 @@ func (r *replay) runPipeline(c *respclient.Conn, batch [][]string) error {
 		} else if name == "XADD" || name == "XTRIM" {
 			words, _ = dump.DropSpentOptions(words)
 		}
-		commands.Add(words...)
+		commands.Add(r.deletions.translate(words, r.Note)...)
 	}
 	replies, err := c.Do(&commands)
 	if i := slices.IndexFunc(replies, respcodec.Reply.IsError); i >= 0 {

@@ -135,6 +135,8 @@ func parseJSONGet(args [][]byte, m *jsondoc.Meter) (l jsondoc.Layout, paths []js
 		switch {
 		case EqualFold(args[0], "noescape"): // without effect since RedisJSON 2
 			continue
+		case beginsWithFormatOption(args):
+			return l, nil, errFormatOption
 		case len(args) == 1:
 		case EqualFold(args[0], "indent"):
 			option = &l.Indent

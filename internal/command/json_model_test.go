@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // modelValue is a JSON value as a tree. It shares no code with package jsondoc.
@@ -243,6 +245,10 @@ func TestJSONEditsEqualModel(t *testing.T) {
 			reply, _ := s.do(words...)
 			applyEdit(root, matches, edit)
 			got, _ = s.do("json.get", "k")
+			if edit == nil && len(root.children) == 0 && root.String() != before {
+				require.Equal(t, got, "nil")
+				continue
+			}
 			if got != root.String() {
 				t.Fatalf("seed %d: %q (%s) on %s\n got %s\nwant %s", seed, words, reply, before, got, root)
 			}

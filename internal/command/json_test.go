@@ -128,6 +128,43 @@ func TestJSONRestoreNeedsTheFormatLevel(t *testing.T) {
 	require.Equal(t, s.doOnly("json.get", "old"), `{"a":1}`)
 }
 
+func TestJSONDeleteOfTheLastMember(t *testing.T) {
+	long := `{"a":"` + strings.Repeat("x", 200) + `","b":1}`
+	for level, want := range map[kv.FormatLevel]string{kv.LevelDocuments: "1", kv.LevelSites: "0"} {
+		for _, cfg := range []tree.Config{inMemory, tinyDocuments} {
+			s := newPagedKeyspace(t, cfg)
+			s.level = level
+			s.expectReplies(`
+				json.set k $ ` + long + ` → OK
+				json.del k $.b → 1
+				json.forget k .a → 1 (json.del)
+				exists k → ` + want + `
+				json.set k $ [1,[2]] → OK
+				json.del k $..* → 2
+				exists k → ` + want + `
+				json.set k $ {} → OK
+				json.del k $.* → 0
+				exists k → 1
+				json.set k $ [[1]] → OK
+				json.del k $[0][0] → 1
+				json.get k → [[]]`)
+		}
+	}
+}
+
+func TestJSONFormatOptionIsRefused(t *testing.T) {
+	const refusal = "ERR the option FORMAT is not supported"
+	expectJSON(t, `
+		json.set k $ {"format":[1],"name":2} → OK
+		json.get k FORMAT EXPAND $ → `+refusal+`
+		json.get k $.name format string → `+refusal+`
+		json.get none format expand1 → `+refusal+`
+		json.set k $ 1 format json → `+refusal+`
+		json.arrpop k format expand $.format → `+refusal+`
+		json.get k format name → {"format":[1],"name":2}
+		json.arrpop k format 0 → 1`)
+}
+
 func TestJSONDeleteClearAndMerge(t *testing.T) {
 	expectJSON(t, `
 		json.del k → 0 ()
@@ -270,7 +307,7 @@ func TestJSONReportsOfOtherServers(t *testing.T) {
 		"RedisJSON 508: deleting all elements": `
 			json.set k $ [1,2,3] → OK
 			json.del k $[*] → 3
-			json.get k → []`,
+			exists k → 0`,
 		"RedisJSON 609: MGET of another type": `
 			json.set k . 1 → OK
 			set s 1 → OK
@@ -310,7 +347,7 @@ func TestJSONReportsOfOtherServers(t *testing.T) {
 		"Dragonfly 5025: ARRPOP with a word for its index": `
 			json.set k $ [1] → OK
 			json.arrpop k $ expand → ` + ErrNotInteger + `
-			json.arrpop k format expand $ → ` + ArityError("json.arrpop"),
+			json.arrpop k format expand $ → ERR the option FORMAT is not supported`,
 	} {
 		t.Run(report, func(t *testing.T) { expectJSON(t, script) })
 	}

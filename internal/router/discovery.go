@@ -44,7 +44,7 @@ func portOf(a net.Addr) int {
 }
 
 // SentinelConfig returns the configuration of the Sentinel port, given the bound addresses. The caller adds
-// its view of the leader and the role. clientFiles returns the number of file
+// its view of the leader, the role and the format level. clientFiles returns the number of file
 // descriptors that the store's clients hold.
 func (c *Config) SentinelConfig(plain, tls, own net.Addr, certificates *certs.Reloader, clientFiles func() int) sentinel.Config {
 	cfg := sentinel.Config{
@@ -82,7 +82,7 @@ func (p *frontend) startSentinel(clients *respserver.Server) error {
 	if err == nil {
 		cfg := p.cfg.SentinelConfig(clients.Addr(), clients.TLSAddr(), port.Addr(), p.certs, clients.ConnCount)
 		cfg.Leader = func() (int, <-chan struct{}) { return 0, p.role.load().changed }
-		cfg.Role = p.role.getName
+		cfg.Role, cfg.Level = p.role.getName, p.getLevel
 		port.Serve(cfg)
 		p.sentinel.Store(port)
 	}

@@ -1,8 +1,10 @@
 package standalone
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"go.uber.org/zap"
@@ -10,6 +12,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/standalone/volume"
 	"github.com/distributedstorage/ds/internal/test/require"
+	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
 
 func TestRestoreWithoutTheJournalOpensNoPort(t *testing.T) {
@@ -56,6 +59,39 @@ func TestImportKeepsTheFormatLevel(t *testing.T) {
 		require.NoError(t, store.Load(t.Context(), volume.Source{Name: v.glob("dump.rdb")[0]}, restored.dir))
 		require.NoError(t, restored.run(check))
 	}
+}
+
+// Below the newest level, clients keep a document whose last member they delete. An import from Redis 8 does not.
+func TestImportDeletesTheLastMemberAtALowerLevel(t *testing.T) {
+	log := []byte("REDIS0012\xfa\x09redis-ver\x058.0.0\xff" + strings.Repeat("\x00", 8))
+	for _, line := range []string{
+		`JSON.SET cart $ {"a":1}`, "JSON.DEL cart $.a", "JSON.SET cart $ [2] NX", "JSON.SET short $ [1,2]", "JSON.DEL short $[0]",
+	} {
+		log = respcodec.AppendCommand(log, strings.Fields(line)...)
+	}
+	v := sampleVolume{t, t.TempDir()}
+	settings := v.parse()
+	settings.Core.Recreated, settings.Core.FormerLevel = true, kv.LevelDocuments
+	from := volume.Source{AppendOnly: []string{require.WriteTempFile(t, string(log))}}
+	require.NoError(t, loadPrivately(t.Context(), settings, from, v.dir, zap.NewNop()))
+	require.NoError(t, v.run(func(s sampleSession) {
+		require.Equal(t, s.call("JSON.GET", "cart").Text+s.call("JSON.GET", "short").Text, "[2][2]")
+		s.call("JSON.DEL", "cart", "$[0]")
+		require.Equal(t, s.call("JSON.GET", "cart").Text, "[]")
+	}))
+}
+
+func TestImportLoadsALibraryOfValkey(t *testing.T) {
+	const source = "#!lua name=l\nserver.register_function('f',function() end)"
+	dump := fmt.Sprintf("VALKEY080\xf5%c%s\xff%s", len(source), source, strings.Repeat("\x00", 8))
+	load := func(isNew bool) error {
+		v := sampleVolume{t, t.TempDir()}
+		settings := v.parse()
+		settings.Core.Recreated, settings.Core.FormerLevel = !isNew, kv.LevelDocuments
+		return loadPrivately(t.Context(), settings, volume.Source{Name: require.WriteTempFile(t, dump)}, v.dir, zap.NewNop())
+	}
+	require.NoError(t, load(true))
+	require.ErrorContains(t, load(false), "dsctl upgrade-format")
 }
 
 // The record has no count if the store was killed within a moment of its first writes, or of an import.

@@ -1,6 +1,10 @@
 package script
 
-import "container/list"
+import (
+	"container/list"
+
+	"github.com/distributedstorage/ds/internal/kv"
+)
 
 // Cache holds the scripts for EVALSHA. It evicts compiled scripts in LRU order. The source of a script from
 // SCRIPT LOAD is pinned while there is room, and compiled again when it is needed.
@@ -13,6 +17,7 @@ type Cache struct {
 	entries      map[string]*cacheEntry
 	compiled     list.List // of *Script, the most recently used first
 	libraries    Libraries
+	level        kv.FormatLevel // at which the libraries were loaded
 	unsaved      Delta
 }
 

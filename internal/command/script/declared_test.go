@@ -1,6 +1,9 @@
 package script
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestWhichScriptsDeclareTheirKeys(t *testing.T) {
 	for want, sources := range map[bool][]string{
@@ -63,8 +66,10 @@ func TestWhichScriptsDeclareTheirKeys(t *testing.T) {
 		},
 	} {
 		for _, source := range sources {
-			if s, text := Compile([]byte(source)); text != "" || s.declaresKeys != want {
-				t.Errorf("%.100s: error %q, want DeclaresKeys = %v", source, text, want)
+			for _, source := range []string{source, strings.ReplaceAll(source, "redis", "server")} {
+				if s, text := Compile([]byte(source)); text != "" || s.declaresKeys != want {
+					t.Errorf("%.100s: error %q, want DeclaresKeys = %v", source, text, want)
+				}
 			}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command/script/lua"
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // This file implements the table and the settings of the "cjson" library.
@@ -22,6 +23,7 @@ type jsonSettings struct {
 	sparseAsObject               jsonSwitch
 	encodeInvalid, decodeInvalid jsonSwitch // numbers that JSON lacks, such as NaN
 	keepBuffer                   jsonSwitch // has no effect
+	marksArrays                  jsonSwitch // decoded arrays get arrayMetatable
 }
 
 type jsonSwitch int8
@@ -39,10 +41,17 @@ var defaultJSONSettings = jsonSettings{
 	decodeInvalid: switchOn, keepBuffer: switchOn,
 }
 
-var jsonFunctions = []struct {
+// arrayMark is the field of a metatable that makes a table an array, even if it is empty.
+const arrayMark = "__is_cjson_array"
+
+var arrayMetatable = lua.Library(nil, map[string]lua.Value{arrayMark: lua.Bool(true)})
+
+type jsonFunction struct {
 	name string
 	run  func(j *jsonSettings, c lua.Call) int
-}{
+}
+
+var jsonFunctions = []jsonFunction{
 	{"encode", (*jsonSettings).encode},
 	{"decode", (*jsonSettings).decode},
 	{"encode_max_depth", func(j *jsonSettings, c lua.Call) int {
@@ -63,21 +72,28 @@ var jsonFunctions = []struct {
 	}},
 }
 
-var jsonLibrary = func() *lua.Table {
-	functions := map[string]lua.Func{"new": newJSONTable}
-	for _, f := range jsonFunctions {
+// newJSONLibrary returns the table "cjson" of a format level.
+func newJSONLibrary(level kv.FormatLevel) *lua.Table {
+	list := slices.Clone(jsonFunctions)
+	if level >= kv.LevelSites {
+		list = append(list, jsonFunction{"decode_array_with_array_mt", func(j *jsonSettings, c lua.Call) int {
+			return j.marksArrays.set(atMost(c, 1), switchOn)
+		}})
+	}
+	functions := map[string]lua.Func{"new": func(c lua.Call) int { return newJSONTable(c, list) }}
+	for _, f := range list {
 		functions[f.name] = func(c lua.Call) int { return f.run(&c.Host.(*execution).json, c) }
 	}
 	return lua.Library(functions, map[string]lua.Value{"null": lua.Null, "_NAME": lua.Constant("cjson"), "_VERSION": lua.Constant("2.1.0")})
-}()
+}
 
 // newJSONTable implements cjson.new, which returns a copy of the library with its own settings.
-func newJSONTable(c lua.Call) int {
+func newJSONTable(c lua.Call, functions []jsonFunction) int {
 	t, settings := c.NewTable(0, 0), defaultJSONSettings
 	for k, v := range c.Pairs(c.Globals.Field("cjson").Table()) {
 		c.Set(t, k, v)
 	}
-	for _, f := range jsonFunctions {
+	for _, f := range functions {
 		c.Set(t, c.String(f.name), c.NewFunction(func(c lua.Call) int { return f.run(&settings, c) }))
 	}
 	return c.Return(t.Value())

@@ -99,13 +99,19 @@ func (d *jsonDecoder) decodeValue(depth int) lua.Value {
 		d.c.Fail("Found too many nested data structures (%d) at character %d", depth, d.pos)
 	}
 	d.c.ChargeRecursion(depth)
+	var v lua.Value
 	switch {
 	case c == '{' && !d.accept('}'):
-		return d.decodePairs(depth)
+		v = d.decodePairs(depth)
 	case c == '[' && !d.accept(']'):
-		return d.decodeElements(depth)
+		v = d.decodeElements(depth)
+	default:
+		v = d.c.NewTable(0, 0).Value()
 	}
-	return d.c.NewTable(0, 0).Value()
+	if c == '[' && d.marksArrays == switchOn {
+		v.Table().SetMetatable(arrayMetatable)
+	}
+	return v
 }
 
 // initialItems is the room with which a decoded table starts.

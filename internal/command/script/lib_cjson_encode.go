@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/distributedstorage/ds/internal/command/script/lua"
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // jsonEncoder implements cjson.encode.
@@ -53,7 +54,9 @@ func (e *jsonEncoder) encodeValue(v lua.Value, depth int) {
 			e.c.Fail("Cannot serialise, excessive nesting (%d)", depth)
 		}
 		e.c.ChargeRecursion(depth)
-		if n := e.arrayLength(v.Table()); n > 0 {
+		if e.isMarkedAsArray(v.Table()) {
+			e.encodeArray(v.Table(), e.c.RawLength(v.Table()), depth)
+		} else if n := e.arrayLength(v.Table()); n > 0 {
 			e.encodeArray(v.Table(), n, depth)
 		} else {
 			e.encodeObject(v.Table(), depth)
@@ -107,6 +110,12 @@ func (e *jsonEncoder) encodeObject(t *lua.Table, depth int) {
 		e.encodeValue(v, depth)
 	}
 	e.b.AddByte('}')
+}
+
+// isMarkedAsArray reports whether the table's metatable has arrayMark, and the format level gives that a meaning.
+func (e *jsonEncoder) isMarkedAsArray(t *lua.Table) bool {
+	meta := t.Metatable()
+	return meta != nil && meta.Field(arrayMark).IsTrue() && e.c.Host.(*execution).call.Level >= kv.LevelSites
 }
 
 // arrayLength returns the table's largest index if it is an array, and 0 otherwise.

@@ -9,27 +9,15 @@ import (
 	"github.com/distributedstorage/ds/internal/command/script/lua"
 )
 
-// This file implements the "redis" library (redis.call and related functions) and the global environment of
-// scripts.
-
-// globals are the global variables available to a script.
-var globals = lua.Globals(map[string]lua.Value{
-	"redis": redisLibrary.Value(), "cjson": jsonLibrary.Value(), "cmsgpack": msgpackLibrary.Value(),
-	"struct": structLibrary.Value(), "bit": bitLibrary.Value(),
-	"os": lua.Library(map[string]lua.Func{"clock": readClock}, nil).Value(),
-})
-
-// version is the Redis version reported to scripts.
-const version, versionNumber = "7.4.2", 0x00070402
+// This file implements the "redis" library (redis.call and related functions).
 
 var redisConstants = map[string]lua.Value{
 	"LOG_DEBUG": lua.Int(LogDebug), "LOG_VERBOSE": lua.Int(LogVerbose),
 	"LOG_NOTICE": lua.Int(LogNotice), "LOG_WARNING": lua.Int(LogWarning),
 	"REPL_NONE": lua.Int(0), "REPL_AOF": lua.Int(1), "REPL_SLAVE": lua.Int(2), "REPL_REPLICA": lua.Int(2), "REPL_ALL": lua.Int(3),
-	"REDIS_VERSION": lua.Constant(version), "REDIS_VERSION_NUM": lua.Int(versionNumber),
 }
 
-var redisLibrary = lua.Library(map[string]lua.Func{
+var redisFunctions = map[string]lua.Func{
 	"call":          func(c lua.Call) int { return redisCall(c, true) },
 	"pcall":         func(c lua.Call) int { return redisCall(c, false) },
 	"log":           logLine,
@@ -43,7 +31,7 @@ var redisLibrary = lua.Library(map[string]lua.Func{
 	"set_repl":           setReplication,
 	"breakpoint":         func(c lua.Call) int { return c.Return(lua.Bool(false)) },
 	"debug":              func(lua.Call) int { return 0 },
-}, redisConstants)
+}
 
 // readClock implements os.clock, as the seconds since its first call in this run.
 func readClock(c lua.Call) int {

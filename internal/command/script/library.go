@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command/script/lua"
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // A library (FUNCTION LOAD) is a program that registers functions. Every call of a function first runs that
@@ -40,7 +41,19 @@ const errInvalidName = "ERR Library names can only contain letters, numbers, or 
 
 // CompileLibrary compiles a library and runs its program. text is an error reply, or "". The limits of that
 // run are fixed, so that a stored library loads whatever the settings of a later router are.
-func CompileLibrary(source string) (l *Library, text string) {
+func CompileLibrary(source string, level kv.FormatLevel) (l *Library, text string) {
+	env := chooseEnvironment(level)
+	l, text = compileLibraryIn(env, source)
+	if text == "" || env == newestEnvironment {
+		return l, text
+	}
+	if later, _ := compileLibraryIn(newestEnvironment, source); later != nil {
+		text += " (the library needs a newer format: dsctl upgrade-format raises it)"
+	}
+	return nil, text
+}
+
+func compileLibraryIn(env *environment, source string) (l *Library, text string) {
 	if len(source) > maxSource {
 		return nil, "ERR the library exceeds the size limit of 4 MiB"
 	}
@@ -55,7 +68,7 @@ func CompileLibrary(source string) (l *Library, text string) {
 	vm := lua.NewVM(nil, 0)
 	reg := registration{names: map[string]bool{}}
 	var raised *lua.Error
-	switch limit := vm.CatchLimit(func() { raised = reg.run(vm, program) }); {
+	switch limit := vm.CatchLimit(func() { raised = reg.run(vm, program, env) }); {
 	case limit != "":
 		return nil, "ERR FUNCTION LOAD timeout: the code outside the library's functions exceeded the limit on " + string(limit)
 	case raised != nil:
@@ -67,7 +80,7 @@ func CompileLibrary(source string) (l *Library, text string) {
 	for i := range l.Functions {
 		f := &l.Functions[i]
 		f.script = &Script{
-			program: program, function: f.Name, hasShebang: true, noCluster: slices.Contains(f.Flags, "no-cluster"),
+			program: program, function: f.Name, loadedIn: env, hasShebang: true, noCluster: slices.Contains(f.Flags, "no-cluster"),
 			noWrites: slices.Contains(f.Flags, "no-writes"), allowOOM: slices.Contains(f.Flags, "allow-oom"),
 			crossSlot: slices.Contains(f.Flags, "allow-cross-slot-keys"),
 		}
@@ -126,16 +139,11 @@ type registration struct {
 
 // run runs a library's program. As in Redis, the program sees hardly any globals, so its result is always the
 // same.
-func (r *registration) run(vm *lua.VM, program *lua.Program) *lua.Error {
-	vm.Host, vm.Globals = r, loadGlobals
+func (r *registration) run(vm *lua.VM, program *lua.Program, env *environment) *lua.Error {
+	vm.Host, vm.Globals = r, env.loadGlobals
 	_, err := vm.Run(program)
 	return err
 }
-
-// loadGlobals are the global variables of a library's program.
-var loadGlobals = lua.Library(nil, map[string]lua.Value{
-	"redis": lua.Library(map[string]lua.Func{"register_function": registerFunction, "log": logLine}, redisConstants).Strict().Value(),
-}).Strict()
 
 // registerFunction implements redis.register_function.
 func registerFunction(c lua.Call) int {

@@ -22,7 +22,7 @@ func TestUsers(t *testing.T) {
 		{"AUTH app x", "-" + errWrongPass},
 		{"AUTH gone any", "+OK"},
 		{"GET a", notAllowed + "run the 'get' command"},
-		{"HELLO 2 AUTH app p", "*14 $6 server $5 redis $7 version $5 7.4.2 $5 proto :2 $2 id :1 $4 mode $10 standalone $4 role $6 master $7 modules " + modulesInRESP2},
+		{"HELLO 2 AUTH app p", "*14 $6 server $5 redis $7 version $5 8.4.0 $5 proto :2 $2 id :1 $4 mode $10 standalone $4 role $6 master $7 modules " + modulesInRESP2},
 		{"ACL WHOAMI", "$3 app"},
 		{"SET a 1", "+OK"},
 		{"SET b 1", notAllowed + "access one of the keys used as arguments"},

@@ -10,6 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
@@ -27,12 +28,12 @@ type libraryChange func(script.Libraries) (next script.Libraries, text string)
 
 // parseLibraryChange parses FUNCTION LOAD, DELETE, FLUSH or RESTORE, and compiles its libraries. loaded is
 // the name of the library of FUNCTION LOAD. text is an error reply, or "".
-func parseLibraryChange(cmd *commandSpec, args [][]byte) (change libraryChange, loaded, text string) {
+func parseLibraryChange(cmd *commandSpec, args [][]byte, level kv.FormatLevel) (change libraryChange, loaded, text string) {
 	switch cmd.name {
 	case "function|load":
-		return parseFunctionLoad(args)
+		return parseFunctionLoad(args, level)
 	case "function|restore":
-		change, text = parseFunctionRestore(args)
+		change, text = parseFunctionRestore(args, level)
 		return change, "", text
 	case "function|delete":
 		return func(s script.Libraries) (script.Libraries, string) {
@@ -55,14 +56,14 @@ func functionSyntaxText(subcommand string) string {
 	return "ERR unknown subcommand or wrong number of arguments for '" + subcommand + "'. Try FUNCTION HELP."
 }
 
-func parseFunctionLoad(args [][]byte) (change libraryChange, loaded, text string) {
+func parseFunctionLoad(args [][]byte, level kv.FormatLevel) (change libraryChange, loaded, text string) {
 	options, source := args[:len(args)-1], args[len(args)-1]
 	for _, o := range options {
 		if !command.EqualFold(o, "replace") {
 			return nil, "", "ERR Unknown option given: " + spec.Clip(o, maxEchoedBytes)
 		}
 	}
-	l, text := script.CompileLibrary(string(source))
+	l, text := script.CompileLibrary(string(source), level)
 	if text != "" {
 		return nil, "", text
 	}
@@ -74,7 +75,7 @@ func parseFunctionLoad(args [][]byte) (change libraryChange, loaded, text string
 	}, l.Name, ""
 }
 
-func parseFunctionRestore(args [][]byte) (change libraryChange, text string) {
+func parseFunctionRestore(args [][]byte, level kv.FormatLevel) (change libraryChange, text string) {
 	policy := "append"
 	if len(args) > 2 {
 		return nil, functionSyntaxText("restore")
@@ -84,7 +85,7 @@ func parseFunctionRestore(args [][]byte) (change libraryChange, text string) {
 	if policy != "append" && policy != "replace" && policy != "flush" {
 		return nil, "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE."
 	}
-	list, text := script.ParseDump(args[0])
+	list, text := script.ParseDump(args[0], level)
 	if text != "" {
 		return nil, text
 	}
@@ -103,7 +104,7 @@ func parseFunctionRestore(args [][]byte) (change libraryChange, text string) {
 
 // change runs FUNCTION LOAD, DELETE, FLUSH or RESTORE.
 func (h *functionHandler) change(c *call) {
-	change, loaded, text := parseLibraryChange(c.cmd, c.argv[2:])
+	change, loaded, text := parseLibraryChange(c.cmd, c.argv[2:], c.client.level)
 	var next script.Libraries
 	if text == "" {
 		h.host.WithScripts(func(cache *script.Cache) {
@@ -126,13 +127,13 @@ func (h *functionHandler) change(c *call) {
 }
 
 // previewLibraries returns the libraries as a transaction's queued commands will leave them.
-func previewLibraries(s script.Libraries, queued []queuedCommand) script.Libraries {
+func previewLibraries(s script.Libraries, queued []queuedCommand, level kv.FormatLevel) script.Libraries {
 	for i := range queued {
 		it := &queued[i]
 		if !it.cmd.storesCode || !it.cmd.Writes() || it.reply != nil { // SCRIPT LOAD and SCRIPT FLUSH are no writes
 			continue
 		}
-		if change, _, text := parseLibraryChange(it.cmd, it.argv[2:]); text == "" {
+		if change, _, text := parseLibraryChange(it.cmd, it.argv[2:], level); text == "" {
 			if next, text := change(s); text == "" {
 				s = next
 			}

@@ -56,6 +56,8 @@ type BatchHost interface {
 	JobQueues() JobQueues
 	// ModuleAccess is called with BeginBatch.
 	ModuleAccess() spec.ModuleAccess
+	// FormatLevel returns the store's format level. It is called with BeginBatch.
+	FormatLevel() kv.FormatLevel
 }
 
 // BrokerHost provides the pub/sub broker that all sessions share.

@@ -21,6 +21,7 @@ type stepHost struct {
 	cluster     *Cluster
 	checksSlots bool
 	modules     spec.ModuleAccess
+	level       kv.FormatLevel
 	nested      *nestedCall // nil until the first command
 	copies      targetCopies
 }
@@ -31,6 +32,7 @@ func (h *handlers) chooseStepHost(client *clientState) *stepHost {
 	host := tx.host
 	if host == nil {
 		host = &stepHost{handlers: h, limits: client.limits, cluster: client.cluster, checksSlots: client.checksSlots, modules: client.hostModules}
+		host.level = client.level
 	}
 	if tx.open {
 		tx.host = host
@@ -49,7 +51,7 @@ func NewScriptHost(databases int) script.Host {
 // Run implements script.Host.
 func (h *stepHost) Run(store command.Store, db kv.DB, row *spec.Row, argv [][]byte) (reply command.Reply, selected kv.DB, effect func()) {
 	if h.nested == nil {
-		client := clientState{limits: h.limits, cluster: h.cluster, checksSlots: h.checksSlots, hostModules: h.modules}
+		client := clientState{limits: h.limits, cluster: h.cluster, checksSlots: h.checksSlots, hostModules: h.modules, level: h.level}
 		h.nested = &nestedCall{handlers: h.handlers, client: client, copies: &h.copies}
 	}
 	n := h.nested

@@ -117,7 +117,7 @@ func TestAdminReplies(t *testing.T) {
 		{"LASTSAVE", ":1700000000"},
 		{"SAVE", "+OK"},
 		{"BGSAVE", "+Background saving started"},
-		{"LOLWUT", "$17 Redis ver. " + ServerVersion + "\n"},
+		{"LOLWUT", "$17 Redis ver. 8.4.0\n"},
 		{"SHUTDOWN", "-ERR SHUTDOWN is not supported: stop the router and server processes instead"},
 		{"ACL WHOAMI", "$7 default"},
 		{"MULTI", "+OK"},
@@ -255,12 +255,12 @@ func TestConnectionReplies(t *testing.T) {
 		{"AUTH default x", "+OK"},
 		{"AUTH joe x", "-WRONGPASS invalid username-password pair or user is disabled."},
 		{"AUTH a b c", syntax},
-		{"HELLO", "*14 $6 server $5 redis $7 version $5 7.4.2 $5 proto :2 $2 id :1 $4 mode $10 standalone $4 role $6 master $7 modules " + modulesInRESP2},
+		{"HELLO", "*14 $6 server $5 redis $7 version $5 8.4.0 $5 proto :2 $2 id :1 $4 mode $10 standalone $4 role $6 master $7 modules " + modulesInRESP2},
 		{"HELLO 4", "-NOPROTO unsupported protocol version"},
 		{"HELLO x", "-ERR Protocol version is not an integer or out of range"},
 		{"HELLO 3 FOO", "-ERR Syntax error in HELLO option 'FOO'"},
 		{"HELLO 3 SETNAME 'a b'", "-ERR Client names cannot contain spaces, newlines or special characters."},
-		{"HELLO 3 AUTH default x SETNAME me", "%7 $6 server $5 redis $7 version $5 7.4.2 $5 proto :3 $2 id :1 $4 mode $10 standalone $4 role $6 master $7 modules " + modulesInRESP3},
+		{"HELLO 3 AUTH default x SETNAME me", "%7 $6 server $5 redis $7 version $5 8.4.0 $5 proto :3 $2 id :1 $4 mode $10 standalone $4 role $6 master $7 modules " + modulesInRESP3},
 		{"CLIENT GETNAME", "$2 me"},
 		{"GET a", "_"},
 		{"MGET a", "*1 _"},
@@ -480,7 +480,7 @@ func TestServerReplies(t *testing.T) {
 		t.Errorf("COMMAND LIST lacks subcommands: %s", out)
 	}
 	info := r.call("INFO")
-	for _, field := range []string{"redis_version:7.", "redis_mode:standalone", "arch_bits:", "run_id:abc", "tcp_port:7", "loading:0", "role:master", "cluster_enabled:0", "# Keyspace"} {
+	for _, field := range []string{"redis_version:8.4.0", "redis_mode:standalone", "arch_bits:", "run_id:abc", "tcp_port:7", "loading:0", "role:master", "cluster_enabled:0", "# Keyspace"} {
 		if !strings.Contains(info, field) {
 			t.Errorf("INFO lacks %s", field)
 		}
@@ -504,7 +504,7 @@ func TestDSReplies(t *testing.T) {
 		{"DS LEAD 3", "-ERR invalid router number: DS ROUTERS lists the routers"},
 		{"DS", arity("ds")},
 		{"DS NOPE", "-ERR unknown subcommand 'NOPE'. Try DS HELP."},
-		{"HELLO 3", "%7 $6 server $5 redis $7 version $5 7.4.2 $5 proto :3 $2 id :1 $4 mode $10 standalone $4 role $6 master $7 modules " + modulesInRESP3},
+		{"HELLO 3", "%7 $6 server $5 redis $7 version $5 8.4.0 $5 proto :3 $2 id :1 $4 mode $10 standalone $4 role $6 master $7 modules " + modulesInRESP3},
 		{"DS CONVERGED", "%5 $9 converged :0 $4 owed :4 $5 dirty :5 $8 buffered :6 $9 proved-at :77"},
 		{"DS KEYS", "%2 $4 keys *0 $8 complete :1"},
 	})

@@ -17,6 +17,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/frontend/pubsub"
 	"github.com/distributedstorage/ds/internal/frontend/resp/resptest"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
@@ -66,6 +67,7 @@ func (h *testHost) TakeMessages(step.ConnID) []*pubsub.Message {
 }
 func (h *testHost) WithBroker(f func(*pubsub.Broker)) { f(h.broker) }
 func (h *testHost) ModuleAccess() spec.ModuleAccess   { return h.modules }
+func (*testHost) FormatLevel() kv.FormatLevel         { return kv.NewestLevel }
 func (*testHost) JobQueues() JobQueues                { return JobQueues{} }
 
 func (h *testHost) BeginBatch() (int64, Checks) {

@@ -11,6 +11,7 @@ import (
 func (h *host) WithScripts(use func(c *script.Cache)) {
 	h.scripts.Lock()
 	defer h.scripts.Unlock()
+	h.scripts.SetLevel(h.cfg.Level())
 	use(h.scripts.Cache)
 	if d := h.scripts.TakeDelta(); !d.Empty() {
 		if h.server().publishLibraries(); h.Durable() {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/frontend/resp"
 	"github.com/distributedstorage/ds/internal/frontend/topology"
 )
 
@@ -136,7 +135,7 @@ func (c *client) helloLocked(args []string) any {
 	if c.mu.resp3 {
 		protocol = 3
 	}
-	return mapReply{"server", "redis", "version", resp.ServerVersion, "proto", protocol, "id", c.id, "mode", "sentinel", "modules", []any{}}
+	return mapReply{"server", "redis", "version", c.reportedVersion(), "proto", protocol, "id", c.id, "mode", "sentinel", "modules", []any{}}
 }
 
 // clientLocked implements the subcommands of CLIENT that libraries send when they connect.
@@ -178,4 +177,8 @@ func (c *client) sendLocked(reply any) bool {
 		return false
 	}
 	return true
+}
+
+func (c *client) reportedVersion() string {
+	return command.ReportedVersion(c.server.cfg.Level()).String()
 }

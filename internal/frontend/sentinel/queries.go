@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/frontend/resp"
 	"github.com/distributedstorage/ds/internal/frontend/topology"
 	"github.com/distributedstorage/ds/internal/ops/health"
 )
@@ -149,7 +148,7 @@ func (c *client) info(wanted []string) string {
 		}
 	}
 	self := c.nodes[cfg.Self]
-	add("server", "# Server\nredis_version:%s\nredis_mode:sentinel\nrun_id:%s\ntcp_port:%d\n", resp.ServerVersion, self.ID, self.SentinelPort)
+	add("server", "# Server\nredis_version:%s\nredis_mode:sentinel\nrun_id:%s\ntcp_port:%d\n", c.reportedVersion(), self.ID, self.SentinelPort)
 	add("sentinel", "# Sentinel\nsentinel_masters:1\nsentinel_tilt:0\nsentinel_tilt_since_seconds:-1\nsentinel_running_scripts:0\n"+
 		"sentinel_scripts_queue_length:0\nsentinel_simulate_failure_flags:0\nmaster0:name=%s,status=%s,address=%s:%d,slaves=0,sentinels=%d\n",
 		cfg.Name, status, c.nodes[latest].Host, c.nodes[latest].Port, len(c.nodes))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/frontend/topology"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
@@ -31,6 +32,8 @@ type Config struct {
 	Leader func() (leader int, changed <-chan struct{})
 	// Role returns the store's role. Leader's channel is also closed when that changes.
 	Role func() health.Role
+	// Level returns the store's format level, which determines the reported version.
+	Level func() kv.FormatLevel
 	// IsDown reports whether another router is unreachable. It is not called for a single router.
 	IsDown func(router int) bool
 	TLS    *tls.Config // for clients that start with a TLS handshake; nil = they are disconnected

@@ -63,22 +63,25 @@ func (a *keyAnalysis) recordBindings(n *node) {
 
 func (a *keyAnalysis) checkUses(n *node) {
 	switch {
-	case n.is(globalExpr, "KEYS"), n.is(globalExpr, "redis"):
+	case n.is(globalExpr, "KEYS"), n.is(globalExpr, "redis"), n.is(globalExpr, "server"):
 		a.failed = a.failed || !a.allowed[n]
 	case n.is(globalExpr, "_G"), n.is(globalExpr, "load"), n.is(globalExpr, "loadstring"):
 		a.failed = true
 	case n.kind == parenExpr:
 	case isElementOf(n, "KEYS"), n.is(unaryExpr, "#") && n.children[0].is(globalExpr, "KEYS"):
 		a.allowed[n.children[0]] = true
-	case isElementOf(n, "redis"):
+	case isElementOfAPI(n):
 		field := n.children[1]
 		a.allowed[n.children[0]] = field.kind == stringExpr && (a.allowed[n] || field.text != "call" && field.text != "pcall")
 	case isCallOnKeys(n, "unpack"):
 		a.allowed[n.children[1]] = true
-	case n.kind == callExpr && isElementOf(n.children[0], "redis"):
+	case n.kind == callExpr && isElementOfAPI(n.children[0]):
 		a.allowed[n.children[0]] = a.namesOnlyKeys(n.children[1:])
 	}
 }
+
+// isElementOfAPI reports whether n is a field of the table "redis", under either of its names.
+func isElementOfAPI(n *node) bool { return isElementOf(n, "redis") || isElementOf(n, "server") }
 
 // namesOnlyKeys reports whether all keys among the arguments of redis.call are elements of KEYS.
 func (a *keyAnalysis) namesOnlyKeys(args []*node) bool {

@@ -53,6 +53,12 @@ func (vm *VM) NewTable(elements, pairs int) *Table {
 // Value returns the table as a Value.
 func (t *Table) Value() Value { return Value{o: t} }
 
+// Metatable returns the table's metatable, or nil.
+func (t *Table) Metatable() *Table { return t.meta }
+
+// SetMetatable sets the metatable of a table that the caller has created.
+func (t *Table) SetMetatable(meta *Table) { t.meta = meta }
+
 func hashOf(key Value) uint32 {
 	switch k := key.o.(type) {
 	case *str:

@@ -233,3 +233,6 @@ func (vm *VM) firstHole(t *Table) int {
 	}
 	return i
 }
+
+// RawLength returns the result of the operator # for a table.
+func (vm *VM) RawLength(t *Table) int { return vm.length(t) }

@@ -1,13 +1,17 @@
 package command
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/distributedstorage/ds/internal/kv"
+)
 
 // EventFilter selects the keyspace notifications to send. It has one bit for each letter of the setting
 // notify-keyspace-events.
 type EventFilter uint16
 
 // eventLetters are the setting's letters in display order.
-const eventLetters = "g$lshzxetdnKEm"
+const eventLetters = "g$lshzxetdnocKEm"
 
 const (
 	allLetters = "g$lshzxetd" // the letters that A stands for
@@ -36,7 +40,7 @@ func (e EventFilter) String() string {
 	show := eventLetters
 	if e&allEvents == allEvents {
 		t.WriteByte('A')
-		show = "KEm"
+		show = "ocKEm"
 	}
 	for i := range len(show) {
 		if e.Has(show[i]) {
@@ -51,5 +55,16 @@ func (e EventFilter) Has(letter byte) bool { return e>>strings.IndexByte(eventLe
 
 // Enabled reports whether any notification is sent.
 func (e EventFilter) Enabled() bool {
-	return (e.Has('K') || e.Has('E')) && e&(allEvents|1<<10|1<<13) != 0 // bits 10 and 13 are n and m
+	return (e.Has('K') || e.Has('E')) && (e&allEvents != 0 || e.Has('m') || e.NeedsOldRecord())
+}
+
+// NeedsOldRecord reports whether some of the events depend on the record that a write replaces.
+func (e EventFilter) NeedsOldRecord() bool { return e.Has('n') || e.Has('o') || e.Has('c') }
+
+// Level returns the lowest format level whose releases all know the letters.
+func (e EventFilter) Level() kv.FormatLevel {
+	if e.Has('o') || e.Has('c') {
+		return kv.LevelSites
+	}
+	return kv.LevelStrings
 }

@@ -77,7 +77,7 @@ func TestSetCommands(t *testing.T) {
 		sintercard 3 a b → ERR Number of keys can't be greater than number of args
 		sdiff a b none → [-3]
 		smove b c x → 1 (srem new sadd)
-		sunionstore a a b none → 4 (sunionstore)
+		sunionstore a a b none → 4 (overwritten sunionstore)
 		srandmember a 5 → [-3 2 7 10]
 		srandmember c -3 → [x x x]
 		sinterstore b b none → 0 (del)

@@ -18,13 +18,13 @@ func TestSort(t *testing.T) {
 		hset h2 f two → 1
 		sort l by w* get # get h*->f → [2 two 10 nil 3 nil 1 nil]
 		sort l by w* alpha → [3 10 2 1]
-		sort l get w* store l → 4 (sortstore)
+		sort l get w* store l → 4 (overwritten sortstore)
 		llen l → 4
 		sort none store l → 0 (del)
 		sadd s b a → 2
 		sort s → ` + errSortWeight + `
 		sort s limit 0 0 store w1 → ` + errSortWeight + `
-		sort s by nosort store w1 → 2 (sortstore)
+		sort s by nosort store w1 → 2 (overwritten type_changed sortstore)
 		sort_ro s store x → ERR syntax error
 		sort h2 → WRONGTYPE`)
 }

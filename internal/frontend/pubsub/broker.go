@@ -250,8 +250,8 @@ func (b *Broker) HasMonitors() bool { return b.monitors > 0 }
 // WantsChanges reports whether the broker needs KeyChanged calls, for tracking or keyspace notifications.
 func (b *Broker) WantsChanges() bool { return b.tracking.trackers > 0 || b.events.Enabled() }
 
-// WantsNewKeys reports whether the changes must also say if a key is new, for the "new" event.
-func (b *Broker) WantsNewKeys() bool { return b.events.Enabled() && b.events.Has('n') }
+// WantsNewKeys reports whether the changes must also say if a key is new, or else which type it had.
+func (b *Broker) WantsNewKeys() bool { return b.events.Enabled() && b.events.NeedsOldRecord() }
 
 // WantsExpiredKeys reports whether the "expired" event is published.
 func (b *Broker) WantsExpiredKeys() bool {

@@ -177,13 +177,13 @@ func TestWritesWithUnknownOutcome(t *testing.T) {
 }
 
 func TestEventsFormatAsInRedis(t *testing.T) {
-	for in, want := range map[string]string{"": "", "KEA": "AKE", "Kgg": "gK", "KEmn$": "$nKEm", "KEAnm": "AKEm", "g$lshzxetdKE": "AKE", "q": "?"} {
+	for in, want := range map[string]string{"": "", "KEA": "AKE", "Kgg": "gK", "KEmn$": "$nKEm", "KEAnm": "AKEm", "g$lshzxetdKE": "AKE", "AcoE": "AocE", "q": "?"} {
 		e, ok := command.ParseEventFilter(in)
 		if got := e.String(); ok && got != want || !ok && want != "?" {
 			t.Errorf("%s becomes %s", in, got)
 		}
 	}
-	for in, want := range map[string]bool{"": false, "KE": false, "A": false, "Kg": true, "En": true, "Em": true} {
+	for in, want := range map[string]bool{"": false, "KE": false, "A": false, "Kg": true, "En": true, "Em": true, "Eo": true, "Kc": true} {
 		if e, _ := command.ParseEventFilter(in); e.Enabled() != want {
 			t.Errorf("%q sends something: %v", in, e.Enabled())
 		}

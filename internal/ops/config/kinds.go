@@ -181,7 +181,7 @@ func keyspaceEvents(to *command.EventFilter) value {
 	return sameInConfig(func() string { return to.String() }, func(text string) string {
 		e, ok := command.ParseEventFilter(text)
 		if !ok {
-			return "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."
+			return "Invalid event class character. Use 'Ag$lshzxeKEtmdnoc'."
 		}
 		*to = e
 		return ""

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/client"
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 type upgradeFormatCmd struct{}
@@ -16,11 +17,23 @@ const markInterval = 20 * time.Millisecond
 const daprWarning = "Dapr uses JSON from level 2 on, and then no longer reads the state that it wrote before. " +
 	"If it has state from a lower level, hide JSON: start the routers with --json-commands=false (DS_JSON_COMMANDS=false)."
 
+// sitesChanges says what clients and operators notice from kv.LevelSites on.
+const sitesChanges = `From level 3 on:
+  - The store reports Redis 8.4.0 instead of 7.4.2. Libraries may then send
+    other commands, such as SET IFEQ and DELEX for locks.
+  - JSON.DEL of a document's last member deletes the key.
+  - Bloom filters (BF.*), XADD IDMP and XNACK are available.
+  - SETBIT, SETRANGE and APPEND extend a string up to 512 MiB, unless
+    --max-value is set.
+  - Function libraries may load with Valkey's "server", and the keyspace
+    events o and c are available.
+  - The store can have a standby, or become one. Transactions are faster.`
+
 // Help implements kong.HelpProvider.
 func (c *upgradeFormatCmd) Help() string {
-	return "Level 2 adds JSON documents, and edits large strings in place. Level 3 adds standby sites, and makes transactions faster. " +
+	return "Level 2 adds JSON documents, and edits large strings in place. " +
 		"The level rises as far as the releases of all servers and routers allow. " +
-		"There is no way back: earlier releases then refuse the data.\n\n" + daprWarning
+		"There is no way back: earlier releases then refuse the data.\n\n" + sitesChanges + "\n\n" + daprWarning
 }
 
 // Run raises the format level, and waits until the connected servers have recorded it.
@@ -56,5 +69,8 @@ func (c *upgradeFormatCmd) Run(s *session) error {
 			say = fmt.Sprintf("The format level is now %d", format.Level)
 		}
 		printProblem(s.out, say, "There is no way back to a release before "+format.Release+". "+daprWarning)
+		if format.Level >= int(kv.LevelSites) {
+			fmt.Fprintln(s.out, sitesChanges)
+		}
 	})
 }

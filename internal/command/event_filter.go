@@ -34,13 +34,13 @@ func ParseEventFilter(text string) (e EventFilter, ok bool) {
 	return e, true
 }
 
-// String formats the setting as Redis does, which omits n if it shows A.
+// String formats the setting. Unlike Redis, it shows n beside A, because this text is also the stored form.
 func (e EventFilter) String() string {
 	var t strings.Builder
 	show := eventLetters
 	if e&allEvents == allEvents {
 		t.WriteByte('A')
-		show = "ocKEm"
+		show = "nocKEm"
 	}
 	for i := range len(show) {
 		if e.Has(show[i]) {

@@ -177,7 +177,7 @@ func TestWritesWithUnknownOutcome(t *testing.T) {
 }
 
 func TestEventsFormatAsInRedis(t *testing.T) {
-	for in, want := range map[string]string{"": "", "KEA": "AKE", "Kgg": "gK", "KEmn$": "$nKEm", "KEAnm": "AKEm", "g$lshzxetdKE": "AKE", "AcoE": "AocE", "q": "?"} {
+	for in, want := range map[string]string{"": "", "KEA": "AKE", "Kgg": "gK", "KEmn$": "$nKEm", "KEAnm": "AnKEm", "g$lshzxetdKE": "AKE", "AcoE": "AocE", "q": "?"} {
 		e, ok := command.ParseEventFilter(in)
 		if got := e.String(); ok && got != want || !ok && want != "?" {
 			t.Errorf("%s becomes %s", in, got)

@@ -51,6 +51,11 @@ func DeletesMembers(words []string) bool {
 	return isDeletion && !isRootPath(words[2])
 }
 
+// CreatesDocument reports whether a command is JSON.SET of the root with NX.
+func CreatesDocument(words []string) bool {
+	return len(words) == 5 && strings.EqualFold(words[0], "JSON.SET") && strings.EqualFold(words[4], "NX") && isRootPath(words[2])
+}
+
 func isRootPath(text string) bool {
 	path, err := jsondoc.ParsePath([]byte(text), &jsondoc.Meter{})
 	return err == nil && path.IsRoot()

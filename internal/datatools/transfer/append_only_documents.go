@@ -31,6 +31,11 @@ func (d *deletionReplay) learnOrigin(origin rdb.Origin) {
 
 // translate returns the command for the store.
 func (d *deletionReplay) translate(words []string, note func(string)) []string {
+	// Redis logs that command only if it has stored the document. An emptied root must not prevent that here, although
+	// the base may name version 7 and the commands be those of version 8, after an upgrade.
+	if dump.CreatesDocument(words) {
+		return words[:len(words)-1]
+	}
 	if d.isGuess && dump.DeletesMembers(words) {
 		d.isGuess = false
 		note("the append-only files name no version, so JSON.DEL deletes a document with its last member, as in Redis 8; " +

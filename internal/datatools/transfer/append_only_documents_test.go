@@ -51,3 +51,12 @@ func TestReplayDeletesTheLastMemberAsItsSource(t *testing.T) {
 		}
 	}
 }
+
+func TestReplayCreatesADocumentAfterAnUpgradeOfRedis(t *testing.T) {
+	t.Parallel()
+	ctx, store := t.Context(), startStore(t, embed.RouterConfig{})
+	base := require.WriteTempFile(t, buildEmptyDump("redis-ver", "7.4.2"))
+	log := require.WriteTempFile(t, encodeLog(`JSON.SET cart $ {"a":1}; JSON.DEL cart $.a; JSON.SET cart $ {"b":2} NX`))
+	require.Success(t)(transfer.Replay(ctx, addressOf(store), []string{base, log}, quiet()))
+	require.Equal(t, connect(t, store).JSONGet(ctx, "cart").Val(), `{"b":2}`)
+}

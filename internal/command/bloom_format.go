@@ -1,6 +1,7 @@
 package command
 
 import (
+	"encoding/binary"
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/kv"
@@ -21,6 +22,14 @@ type filter struct {
 
 const layerTree = 1
 
+// filterPieceBytes is part of the format: each piece of a filter starts at a multiple of it, and is no longer. So
+// one search finds a bit.
+//
+// An add rewrites a piece for each hash, at random places. With pieces this short, a buffer of the tree collects
+// ten such changes before a page is rewritten, and with those of a string only one. The price is 6 bytes of key and
+// lengths for each piece.
+const filterPieceBytes = 16
+
 // openFilter returns the record's filter, or nil if the key has another type.
 func (r *Record) openFilter(e *Env) *filter {
 	if r.Live && r.Type != kv.TypeBloom {
@@ -31,7 +40,7 @@ func (r *Record) openFilter(e *Env) *filter {
 
 // readFilter reads the settings and the layers of a collection.
 func readFilter(c *tree.Collection, e *Env) *filter {
-	f := &filter{bits: &pieces{c: c, e: e, size: e.Trees.Cache.PieceBytes(), length: unknownLength}}
+	f := &filter{bits: &pieces{c: c, e: e, size: filterPieceBytes, length: unknownLength}}
 	settings, found := c.At(layerTree, 0)
 	if !found {
 		return f
@@ -95,7 +104,7 @@ func (f *filter) layerContains(l *bloom.Layer, start uint64, h bloom.Hash) bool 
 	hasAll := true
 	for i := range l.Hashes {
 		offset, mask := l.Locate(h, i)
-		hasAll = f.readByte(int(start+offset))&mask != 0 && hasAll
+		hasAll = f.hasBit(int(start+offset), mask) && hasAll
 		if !hasAll && !f.bits.e.Trees.Lacks() {
 			break
 		}
@@ -122,15 +131,38 @@ func (f *filter) add(h bloom.Hash) (added bool, err error) {
 	return true, nil
 }
 
-func (f *filter) readByte(offset int) byte {
-	var b [1]byte
-	f.bits.copyTo(b[:], offset)
-	return b[0]
+// findPiece returns the piece for the byte at an offset, which may be nil or end before that byte, and its rank.
+func (f *filter) findPiece(offset int) (rank int, piece []byte) {
+	var key [pieceKeySize]byte
+	binary.BigEndian.PutUint32(key[:], uint32(f.bits.alignDown(offset)))
+	rank, piece, _ = f.bits.c.Find(0, key[:])
+	return rank, piece
+}
+
+// byteInPiece returns the byte at an offset from the result of findPiece.
+func byteInPiece(piece []byte, offset int) byte {
+	if i := offset % filterPieceBytes; i < len(piece) {
+		return piece[i]
+	}
+	return 0
+}
+
+func (f *filter) hasBit(offset int, mask byte) bool {
+	_, piece := f.findPiece(offset)
+	return byteInPiece(piece, offset)&mask != 0
 }
 
 func (f *filter) setBit(offset int, mask byte) {
-	old := f.readByte(offset)
-	if old&mask == 0 {
-		f.bits.writeAt([]byte{old | mask}, offset)
+	p := f.bits
+	rank, piece := f.findPiece(offset)
+	old := byteInPiece(piece, offset)
+	if old&mask != 0 || p.e.Trees.Lacks() {
+		return
+	}
+	changed := p.newItem(p.alignDown(offset), piece, []byte{old | mask}, offset)
+	if piece == nil {
+		p.c.Insert(0, rank, changed)
+	} else {
+		p.c.Replace(0, rank, changed)
 	}
 }

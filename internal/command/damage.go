@@ -7,13 +7,13 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
-// The commands for collections that have lost pages with all replicas. The members of a paged string or
-// document are its pieces.
+// The commands for collections that have lost pages with all replicas. The members of a paged string,
+// a document or a Bloom filter are its pieces.
 var (
 	// Check implements DS CHECK. It replies with the number of members and the number of lost pages.
 	Check = &Command{Name: "ds|check", Needs: Value, NoTouch: true, Run: onAnyCollection(check)}
 	// Salvage implements DS SALVAGE. It replies with the number of members before and after. For a damaged
-	// string or document, it adds a text that says what has become of the key.
+	// string, document or filter, it adds a text that says what has become of the key.
 	Salvage = &Command{Name: "ds|salvage", Needs: Value, NoTouch: true, Row: writer, Run: onAnyCollection(salvage)}
 )
 
@@ -49,6 +49,8 @@ func salvage(r *Record, e *Env) (saved int, note string) {
 		return salvageDocument(r, e)
 	case r.Type == kv.TypePagedString:
 		return salvageString(r, e)
+	case r.Type == kv.TypeBloom:
+		return salvageFilter(r, e)
 	}
 	return salvageCollection(r, e), ""
 }

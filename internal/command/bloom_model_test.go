@@ -1,0 +1,225 @@
+package command
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/kv/bloom"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/test/require"
+)
+
+// modelFilter is a Bloom filter with a flat array for each layer.
+type modelFilter struct {
+	bloom.Filter
+	bits [][]byte
+}
+
+func newModelFilter(p bloom.Plan) *modelFilter {
+	f, _ := bloom.New(p)
+	return &modelFilter{f, [][]byte{make([]byte, f.Bytes())}}
+}
+
+func (m *modelFilter) contains(item string) bool {
+	for i, l := range m.Layers {
+		set := uint32(0)
+		for n := range l.Hashes {
+			if offset, mask := l.Locate(bloom.HashItem([]byte(item)), n); m.bits[i][offset]&mask != 0 {
+				set++
+			}
+		}
+		if set == l.Hashes {
+			return true
+		}
+	}
+	return false
+}
+
+// add returns the reply of BF.MADD.
+func (m *modelFilter) add(items []string) string {
+	var replies []string
+	for _, item := range items {
+		if m.contains(item) {
+			replies = append(replies, "0")
+			continue
+		}
+		if err := m.MakeRoom(); err != nil {
+			return fmt.Sprint(append(replies, "ERR "+err.Error()))
+		}
+		if len(m.bits) < len(m.Layers) {
+			m.bits = append(m.bits, make([]byte, m.Last().Bytes))
+		}
+		for n := range m.Last().Hashes {
+			offset, mask := m.Last().Locate(bloom.HashItem([]byte(item)), n)
+			m.bits[len(m.bits)-1][offset] |= mask
+		}
+		m.Last().Items++
+		replies = append(replies, "1")
+	}
+	return fmt.Sprint(replies)
+}
+
+func (m *modelFilter) findAll(items []string) string {
+	var replies []int64
+	for _, item := range items {
+		replies = append(replies, BoolToInt(m.contains(item)))
+	}
+	return fmt.Sprint(replies)
+}
+
+// moveFilter moves a filter to a new key by its chunks, which it loads in any order, and renames it back.
+func (s *pagedKeyspace) moveFilter(key string, rng *rand.Rand) {
+	var chunks [][]string
+	s.maxValue = 1 + rng.Int64N(200)
+	s.scanFilter(key, func(cursor, chunk string) { chunks = append(chunks, []string{cursor, chunk}) })
+	if bits := chunks[1:]; rng.IntN(2) == 0 {
+		rng.Shuffle(len(bits), func(i, j int) { bits[i], bits[j] = bits[j], bits[i] })
+	}
+	for _, chunk := range chunks {
+		require.Equal(s.t, s.call("bf.loadchunk moved", chunk...), "OK")
+	}
+	require.Equal(s.t, s.call("rename moved", key), "OK")
+}
+
+// A filter in tiny pages, which are often missing, has the replies and the bits of a flat one.
+func TestFiltersEqualModel(t *testing.T) {
+	for seed := range uint64(6) {
+		rng, cfg := rand.New(rand.NewPCG(seed, 0)), tinyPieces([]int{64, 256}[seed/3])
+		cfg.Work, cfg.CacheBytes = []int{1000, 1 << 16}[seed%2], []int{2000, 20_000, 1 << 20}[seed%3]
+		s := newPagedKeyspace(t, cfg)
+		var m *modelFilter
+		for step := range 250 {
+			if step%50 == 0 {
+				plan := bloom.DefaultPlan()
+				plan.Capacity, plan.Growth = 1+rng.Uint64N(1<<rng.IntN(11)), rng.Uint32N(4)
+				if plan.Growth == 0 {
+					plan.Options = bloom.NonScaling
+				}
+				m = newModelFilter(plan)
+				s.call("del k")
+				require.Equal(t, s.call(fmt.Sprint("bf.reserve k 0.01 ", plan.Capacity, " expansion ", plan.Growth)), "OK")
+			}
+			if rng.IntN(3) == 0 {
+				s.dropCache(cfg)
+			}
+			items := make([]string, 1+rng.IntN(6))
+			for i := range items {
+				items[i] = strconv.Itoa(rng.IntN(120))
+			}
+			switch rng.IntN(12) {
+			case 0, 1:
+				require.Equal(t, "["+s.call("bf.add k", items[0])+"]", m.add(items[:1]))
+			case 2, 3:
+				require.Equal(t, s.call("bf.madd k", items...), m.add(items))
+			case 4:
+				require.Equal(t, s.call("bf.insert k nocreate items", items...), m.add(items))
+			case 5:
+				require.Equal(t, "["+s.call("bf.exists k", items[0])+"]", m.findAll(items[:1]))
+			case 6, 7:
+				require.Equal(t, s.call("bf.mexists k", items...), m.findAll(items))
+			case 8:
+				require.Equal(t, s.call("bf.card k"), fmt.Sprint(m.Items()))
+			case 9:
+				require.Equal(t, s.call("copy k copied")+s.call("rename copied k"), "1OK")
+			case 10:
+				s.moveFilter("k", rng)
+			default:
+				header, bits := s.scanFilter("k", nil)
+				require.Equal(t, header+bits, string(m.AppendHeader(nil))+string(slices.Concat(m.bits...)))
+			}
+		}
+		if s.lacked == 0 || s.longer == 0 {
+			t.Errorf("seed %d: %d runs lacked pages, and %d were long", seed, s.lacked, s.longer)
+		}
+	}
+}
+
+// A lookup takes a round trip for each level of the trees, and not for each bit.
+func TestColdLookupFetchesItsPagesTogether(t *testing.T) {
+	s := newPagedKeyspace(t, tree.DefaultConfig())
+	s.call("bf.reserve k 0.000001 20000")
+	for _, item := range countFrom(0, 300) {
+		s.call("bf.add k", item)
+	}
+	s.dropCache(tree.DefaultConfig())
+	s.lacked, s.longer = 0, 0
+	require.Equal(t, s.call("bf.exists k 7"), "1")
+	if s.lacked == 0 || s.lacked > 4 || s.longer > 0 {
+		t.Errorf("21 bits took %d round trips, and %d long runs", s.lacked, s.longer)
+	}
+}
+
+// Whichever page is lost, a salvaged filter has all its items and takes new ones.
+func TestSalvagedFilterDeniesNoItem(t *testing.T) {
+	s, items := newPagedKeyspace(t, tinyPieces(128)), countFrom(0, 70)
+	s.call("bf.reserve k 0.01 40 expansion 30")
+	for _, item := range items {
+		s.call("bf.add k", item)
+	}
+	s.call("pexpire k 100")
+	whole, filled, saturated := s.records["k"], 0, 0
+	for lost := range s.lastID + 1 {
+		page := s.pages[lost]
+		if page == nil {
+			continue
+		}
+		delete(s.pages, lost)
+		s.dropCache(s.cache.Config)
+		r, e := new(forkRecord(whole)), &Env{Trees: &tree.Reader{Cache: s.cache, Host: s}}
+		reply := formatAggregate(Salvage.Run(r, &Args{}, e))
+		s.commit(map[string]*Record{"k": r})
+		e.Trees.ReleaseCheckpoints()
+		if r.Writes > 0 {
+			require.Equal(t, s.call("pttl k"), "100")
+			if found := s.call("bf.mexists k", items...); strings.Count(found, "1") != len(items) {
+				t.Fatalf("without page %d: %s, and the items are %s", lost, reply, found)
+			}
+			deniesOthers := strings.Contains(s.call("bf.madd k", countFrom(100, 130)...), "1")
+			require.Equal(t, strings.Count(s.call("bf.mexists k", countFrom(100, 130)...), "1"), 30)
+			filled += int(BoolToInt(deniesOthers && strings.Contains(reply, "filled with ones")))
+			saturated += int(BoolToInt(!deniesOthers && strings.Contains(reply, "every item as present")))
+		}
+		s.pages[lost] = page
+	}
+	if filled == 0 || saturated == 0 {
+		t.Errorf("%d salvages filled a page and left a useful filter, and %d saturated it", filled, saturated)
+	}
+}
+
+// A header of the largest size takes no space for its bits, and any other that is out of bounds creates no key.
+func TestForgedHeaders(t *testing.T) {
+	s := newPagedKeyspace(t, tree.DefaultConfig())
+	f, _ := bloom.New(bloom.DefaultPlan())
+	f.Last().Bytes, f.Last().Bits, f.Last().Capacity = bloom.MaxBytes, 8*bloom.MaxBytes, 1
+	require.Equal(t, s.call("bf.loadchunk k 1", string(f.AppendHeader(nil))), "OK")
+	require.Equal(t, s.call("bf.madd k a b"), "[1 ERR problem inserting into filter: the filter would exceed 4 GiB]")
+	require.Equal(t, s.call("bf.loadchunk k 4294967296 xy"), "OK")
+	require.Equal(t, s.call("bf.scandump k 4294967294"), "[4294967296 xy]")
+	require.Equal(t, s.records["k"].Length < 300, true)
+	f.Last().Bits = 0
+	require.Equal(t, s.call("bf.loadchunk n 1", string(f.AppendHeader(nil))), errBadChunk+": layer 1 of the filter has 0 bits in 4294967295 bytes")
+	require.Equal(t, s.call("exists n"), "0")
+}
+
+// The changes of several adds share each page that is rewritten.
+func TestAddWritesFewBytes(t *testing.T) {
+	const adds, limit = 1000, 7000
+	s, written := newPagedKeyspace(t, tree.DefaultConfig()), 0
+	s.call("bf.reserve k 0.001 200000")
+	s.call("bf.loadchunk k 390001", strings.Repeat("\x11", 390_000))
+	loaded := s.lastID
+	for _, item := range countFrom(0, adds) {
+		s.call("bf.add k", item)
+		written += s.records["k"].Length
+	}
+	for id := loaded + 1; id <= s.lastID; id++ {
+		written += len(s.pages[id])
+	}
+	if written > adds*limit {
+		t.Errorf("an add writes %d bytes of records and pages, want at most %d", written/adds, limit)
+	}
+}

@@ -18,6 +18,7 @@ import (
 type filter struct {
 	bloom.Filter // without layers if the key does not exist, or if their page is missing
 	bits         *pieces
+	loads        int // tree.Reader.Loads at the latest prefetch
 }
 
 const layerTree = 1
@@ -101,6 +102,7 @@ func (f *filter) contains(h bloom.Hash) bool {
 // layerContains is contains for the layer that starts at an offset. While pages are missing, a zero proves
 // nothing. Then it reads all bits, so that one round trip fetches their pages.
 func (f *filter) layerContains(l *bloom.Layer, start uint64, h bloom.Hash) bool {
+	f.prefetchIfCold(l, start, h)
 	hasAll := true
 	for i := range l.Hashes {
 		offset, mask := l.Locate(h, i)
@@ -110,6 +112,22 @@ func (f *filter) layerContains(l *bloom.Layer, start uint64, h bloom.Hash) bool 
 		}
 	}
 	return hasAll
+}
+
+// prefetchIfCold gives a long run, which never lacks a page, the same saving of round trips. It spares the searches
+// unless the run has waited for pages since the previous call.
+func (f *filter) prefetchIfCold(l *bloom.Layer, start uint64, h bloom.Hash) {
+	loads := f.bits.e.Trees.Loads()
+	if loads == f.loads {
+		return
+	}
+	f.loads = loads
+	keys := make([][]byte, l.Hashes)
+	for i := range l.Hashes {
+		offset, _ := l.Locate(h, i)
+		keys[i] = binary.BigEndian.AppendUint32(nil, uint32(f.bits.alignDown(int(start+offset))))
+	}
+	f.bits.c.Prefetch(0, keys)
 }
 
 // add sets the bits of an item, unless the filter contains it. The caller must store the changed layers.

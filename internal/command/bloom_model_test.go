@@ -140,16 +140,26 @@ func TestFiltersEqualModel(t *testing.T) {
 
 // A lookup takes a round trip for each level of the trees, and not for each bit.
 func TestColdLookupFetchesItsPagesTogether(t *testing.T) {
+	const maxRoundTrips = 4 // the layers, and three levels of bits
 	s := newPagedKeyspace(t, tree.DefaultConfig())
-	s.call("bf.reserve k 0.000001 20000")
-	for _, item := range countFrom(0, 300) {
-		s.call("bf.add k", item)
-	}
+	s.call("bf.reserve k 0.000001 110000")
+	s.call("bf.loadchunk k 415001", strings.Repeat("\xff", 415_000))
+	stored := s.records["k"]
+	stored.Value, _ = s.cache.Swapped(stored.Value) // which leaves no log to replay
+	stored.Length = len(stored.Value)
+	s.records["k"], s.lacked, s.longer = stored, 0, 0
+
 	s.dropCache(tree.DefaultConfig())
-	s.lacked, s.longer = 0, 0
-	require.Equal(t, s.call("bf.exists k 7"), "1")
-	if s.lacked == 0 || s.lacked > 4 || s.longer > 0 {
+	require.Equal(t, s.call("bf.exists k a"), "1")
+	if s.lacked == 0 || s.lacked > maxRoundTrips || s.longer > 0 {
 		t.Errorf("21 bits took %d round trips, and %d long runs", s.lacked, s.longer)
+	}
+
+	s.dropCache(tree.DefaultConfig())
+	long := &tree.Reader{Cache: s.cache, Host: s}
+	require.Equal(t, formatReply(bloomExists(&stored, [][]byte{[]byte("a")}, &Env{Trees: long})), "[1]")
+	if long.Loads() == 0 || long.Loads() > maxRoundTrips {
+		t.Errorf("21 bits took %d round trips in a long run", long.Loads())
 	}
 }
 

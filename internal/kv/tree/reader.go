@@ -22,6 +22,7 @@ type Reader struct {
 	run     int           // counts the calls of Begin
 	work    int           // units used in this run or time slice
 	spent   int           // units used in the earlier time slices of a long run
+	loads   int           // see Loads
 	crowded bool          // a collection is close to its limit of changes
 	held    map[ID]*node  // pages read for this reader, safe from eviction; nil if only requested
 	points  []*Checkpoint // checkpoints that a long run holds
@@ -180,9 +181,7 @@ func (r *Reader) page(c *Collection, at ref) *node {
 		r.Charge(0)
 		return nil
 	}
-	clear(r.held)
-	r.Host.ReadPages(r)
-	r.Missing, r.MissingBytes = r.Missing[:0], 0
+	r.loadMissing()
 	n := r.held[at.id]
 	if n == nil && r.ExpectsLoss(c.tree) {
 		r.lost[at.id] = true
@@ -190,6 +189,14 @@ func (r *Reader) page(c *Collection, at ref) *node {
 		r.Host.PageLost()
 	}
 	return n
+}
+
+// loadMissing suspends a long run until the missing pages are read.
+func (r *Reader) loadMissing() {
+	clear(r.held)
+	r.Host.ReadPages(r)
+	r.Missing, r.MissingBytes = r.Missing[:0], 0
+	r.loads++
 }
 
 // request adds a page to Missing. Its size counts as work, which bounds the memory of a run.

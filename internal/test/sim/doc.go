@@ -22,6 +22,8 @@
 //     strings and about forty on collections. The commands are compared with a real Redis.
 //   - Collections are not checked under eviction, or for their notifications. After a fault that may have destroyed
 //     a collection's own record, its later replies are not checked.
+//   - Bloom filters are not in the campaign, and so meet neither three routers nor a standby. A test with its own
+//     seeds adds to one through crashes, lost pages and salvages (-filters).
 //   - A power loss while the journal is opened, or during a write of more than 64 KiB, is tested only in
 //     internal/router/journal. A disk without space for another log segment is tested only in
 //     internal/server/store/valuelog. Read errors while a volume is opened are not tested.

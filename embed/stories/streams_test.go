@@ -128,6 +128,45 @@ func TestBlockedStreamReaders(t *testing.T) {
 	awaitBlocked(t, c, db, 0)
 }
 
+func TestReleasedEntryWakesAClaimingConsumer(t *testing.T) {
+	t.Parallel()
+	c := start(t)
+	db := rawClient(t, c)
+	do := commandChecker(t, db)
+	do("XADD s 1 f v", "1-0")
+	do("XGROUP CREATE s g 0", "OK")
+	for _, release := range []string{"XNACK s g FAIL IDS 1 1", "EVAL return(redis.call('XNACK','s','g','FAIL','IDS',1,1)) 0"} {
+		do("XCLAIM s g first 0 1 FORCE RETRYCOUNT 1 LASTID 1", "1-0")
+		next := block(t, c, db, "XREADGROUP GROUP g next CLAIM 86400000 BLOCK 0 STREAMS s >", 1)
+		do(release, "1")
+		next.want(t, "*1 *2 $1 s *1 *4 $3 1-0 *2 $1 f $1 v :-1 :1")
+	}
+}
+
+func TestRepeatsInTransactionsAndScripts(t *testing.T) {
+	t.Parallel()
+	db, ctx := rawClient(t, start(t)), testContext(t)
+	message := &redis.XAddArgs{Stream: "s", ProducerID: "p", IdempotentID: "a", Values: []any{"f", "v"}}
+	var first, second *redis.StringCmd
+	_, err := db.TxPipelined(ctx, func(p redis.Pipeliner) error {
+		first, second = p.XAdd(ctx, message), p.XAdd(ctx, message)
+		return nil
+	})
+	check(t, err)
+	require.Equal(t, second.Val(), first.Val())
+	do := commandChecker(t, db)
+	do("EVAL return(redis.call('XADD','s','IDMP','p','a','*','f','v')) 0", first.Val())
+
+	t.Log("a repeat does not break a watch")
+	check(t, db.Watch(ctx, func(tx *redis.Tx) error {
+		require.Equal(t, tx.XAdd(ctx, message).Val(), first.Val())
+		_, err := tx.TxPipelined(ctx, func(p redis.Pipeliner) error { return p.Ping(ctx).Err() })
+		return err
+	}, "s"))
+	info := db.XInfoStream(ctx, "s").Val()
+	require.Equal(t, [2]int64{info.Length, info.IIDsDuplicates}, [2]int64{1, 3})
+}
+
 // The keys after STREAMS are checked, also if a group has the name of an option.
 func TestStreamKeysAreSubjectToACLs(t *testing.T) {
 	t.Parallel()

@@ -39,8 +39,8 @@ func newStreamClaim(name string, args [][]byte, e *Env) (c streamClaim, failure 
 	return c, ""
 }
 
-func (c *streamClaim) isIdle(p pendingEntry) bool {
-	return c.minIdle <= 0 || c.now-p.deliveredAt >= c.minIdle
+func (c *streamClaim) isIdle(s stream, p pendingEntry) bool {
+	return c.minIdle <= 0 || c.now-p.deliveredAt >= c.minIdle || s.isReleased(p)
 }
 
 // take gives a pending entry to the consumer, and adds it to the reply.
@@ -116,7 +116,7 @@ func xclaim(r *Record, args [][]byte, e *Env) Reply {
 		switch entry, exists := g.s.findEntry(id); {
 		case !exists:
 			g.removePending(id)
-		case pending && c.isIdle(p):
+		case pending && c.isIdle(g.s, p):
 			c.take(&g, p, entry)
 		case !pending && c.force:
 			c.take(&g, pendingEntry{id: id, deliveries: 1}, entry)
@@ -195,7 +195,7 @@ func (c *streamClaim) scan(g *consumerGroup, start streamID, count int64) (curso
 			deleted.add(p.id.reply())
 			end--
 			continue
-		case c.isIdle(p):
+		case c.isIdle(g.s, p):
 			c.take(g, p, entry)
 		}
 		rank++

@@ -18,6 +18,8 @@ import (
 //	           1 group 2 consumer       → seen time, active time
 //	           1 group 2 consumer ID    →
 //
+// stream_producer_format.go has the items of idempotent producers, which begin with 0 or 2.
+//
 // A pending entry has two items, so the ranks give its count and order both in a group and for a consumer.
 // The last ID is the greater of the stored one and that of the last entry. So XADD is a single splice.
 //
@@ -36,7 +38,7 @@ var (
 // stream is an open stream.
 type stream struct {
 	*tree.Collection
-	e *Env // nil outside the handlers of stream commands
+	e *Env
 }
 
 // openStream returns the record's stream. ok is false if the key has another type.
@@ -107,6 +109,12 @@ func (s stream) prefixEnd(prefix []byte) int {
 	return rank
 }
 
+// prefixRanks returns the ranks [from, to) of the state items whose keys begin with prefix.
+func (s stream) prefixRanks(prefix []byte) (from, to int) {
+	from, _, _ = s.Find(stateTree, prefix)
+	return from, max(from, s.prefixEnd(prefix))
+}
+
 // idRanks returns the ranks [from, to) of the items whose keys are prefix and an ID in [first, last].
 func (s stream) idRanks(t int, prefix []byte, first, last streamID) (from, to int) {
 	from, _, _ = s.Find(t, first.key(prefix))
@@ -137,8 +145,8 @@ func cutName(key []byte) (name, rest []byte) {
 	return bytes.ReplaceAll(escaped, []byte("\x00\xff"), []byte("\x00")), rest
 }
 
-// names iterates over the groups, or the consumers of a group: each name that follows prefix in a key, and
-// the value of its first item. It reads none of their pending entries.
+// names iterates over the groups, the consumers of a group, or the producers: each name that follows prefix in
+// a key, and the value of its first item. It reads none of their other items.
 func (s stream) names(prefix []byte) iter.Seq2[[]byte, varints] {
 	return func(yield func([]byte, varints) bool) {
 		rank, _, _ := s.Find(stateTree, prefix)

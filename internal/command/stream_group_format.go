@@ -8,7 +8,7 @@ import (
 
 // This file reads and writes the consumer groups of a stream. stream_format.go has their layout.
 
-// maxGroupName limits the names of groups and consumers, which are part of each pending entry.
+// maxGroupName limits the names of groups and consumers, and both parts of a pair, which are in many keys.
 const maxGroupName = 64 << 10
 
 const errGroupName = "ERR the name of a consumer group or consumer exceeds 64 KiB"
@@ -59,8 +59,8 @@ func (g *consumerGroup) write() {
 func (g *consumerGroup) remove() { g.s.removePrefix(g.key) }
 
 func (s stream) removePrefix(prefix []byte) {
-	from, _, _ := s.Find(stateTree, prefix)
-	s.Remove(stateTree, from, s.prefixEnd(prefix)-from)
+	from, to := s.prefixRanks(prefix)
+	s.Remove(stateTree, from, to-from)
 }
 
 func (g *consumerGroup) pendingPrefix() []byte { return append(slices.Clip(g.key), pendingMark) }

@@ -274,7 +274,7 @@ func xpending(r *Record, args [][]byte, e *Env) Reply {
 		entries = g.ownedBetween(q.consumer[0], q.first, q.last)
 	}
 	for p := range entries {
-		if idle := max(0, now-p.deliveredAt); idle >= q.minIdle {
+		if idle := g.s.idleMillis(p, now); idle >= q.minIdle || g.s.isReleased(p) {
 			reply.add(aggregateReply(Array, p.id.reply(), Reply{Kind: Bulk, Bytes: p.consumer}, intReply(idle), intReply(p.deliveries)))
 		}
 		if reply.N == q.count || e.tooLong(len(reply.Bytes)) {
@@ -299,7 +299,7 @@ func (g *consumerGroup) summarizePending() Reply {
 		return aggregateReply(Array, intReply(0), Reply{Kind: Nil}, Reply{Kind: Nil}, Reply{Kind: NilArray})
 	}
 	consumers := Reply{Kind: Array}
-	for name := range g.s.names(g.consumersPrefix()) {
+	for name := range g.consumers() {
 		if n := g.s.countIDs(g.consumerKey(name)); n > 0 {
 			consumers.add(aggregateReply(Array, Reply{Kind: Bulk, Bytes: name}, bulkReply(strconv.FormatInt(n, 10))))
 		}

@@ -8,10 +8,13 @@ import (
 // This file implements XINFO.
 
 var (
-	_ = registerOnStream(Command{Name: "xinfo|stream", MinArgsForValue: 3, Differs: "the sizes of the radix tree are estimates."}, onExistingStream(xinfoStream))
+	_ = registerOnStream(Command{Name: "xinfo|stream", MinArgsForValue: 3, Differs: streamInfoDifferences}, onExistingStream(xinfoStream))
 	_ = registerOnStream(Command{Name: "xinfo|groups"}, onExistingStream(xinfoGroups))
 	_ = registerOnStream(Command{Name: "xinfo|consumers"}, onExistingStream(xinfoConsumers))
 )
+
+const streamInfoDifferences = "the sizes of the radix tree are estimates. Only a stream that has used `IDMP` or `XCFGSET` has their fields, " +
+	"and expired IDs count as tracked until `XADD` removes them. Only a group with released entries has `nacked-count`."
 
 func onExistingStream(handler func(s stream, args [][]byte, e *Env) Reply) func(*Record, [][]byte, *Env) Reply {
 	return countingLookup(func(r *Record, args [][]byte, e *Env) Reply {
@@ -33,9 +36,9 @@ func (r *Reply) addNamed(name string, value Reply) {
 }
 
 // describeNames returns an Array with a Map for each group or consumer: its name, and what describe adds.
-func (s stream) describeNames(prefix []byte, describe func(info *Reply, name []byte, v varints)) Reply {
+func (s stream) describeNames(names iter.Seq2[[]byte, varints], describe func(info *Reply, name []byte, v varints)) Reply {
 	all := Reply{Kind: Array}
-	for name, v := range s.names(prefix) {
+	for name, v := range names {
 		info := Reply{Kind: Map}
 		info.addNamed("name", Reply{Kind: Bulk, Bytes: name})
 		describe(&info, name, v)
@@ -51,7 +54,7 @@ func xinfoConsumers(s stream, args [][]byte, e *Env) Reply {
 	if !found {
 		return errorReply(noGroupInKey(args[1], args[2]))
 	}
-	return s.describeNames(g.consumersPrefix(), func(info *Reply, name []byte, v varints) {
+	return s.describeNames(g.consumers(), func(info *Reply, name []byte, v varints) {
 		c, inactive := decodeConsumer(name, v), int64(neverActive)
 		if c.active != neverActive {
 			inactive = max(0, e.wallMillis()-c.active)
@@ -64,9 +67,9 @@ func xinfoConsumers(s stream, args [][]byte, e *Env) Reply {
 
 func xinfoGroups(s stream, _ [][]byte, _ *Env) Reply {
 	positions := s.positions()
-	return s.describeNames(groupsPrefix, func(info *Reply, name []byte, v varints) {
+	return s.describeNames(s.names(groupsPrefix), func(info *Reply, name []byte, v varints) {
 		g := s.decodeGroup(name, v)
-		info.addNamed("consumers", intReply(s.countNames(g.consumersPrefix())))
+		info.addNamed("consumers", intReply(g.countConsumers()))
 		info.addNamed("pending", intReply(s.countIDs(g.pendingPrefix())))
 		g.describeProgress(info, &positions)
 	})
@@ -112,6 +115,7 @@ func xinfoStream(s stream, args [][]byte, _ *Env) Reply {
 	info.addNamed("max-deleted-entry-id", p.maxDeleted.reply())
 	info.addNamed("entries-added", intReply(p.added))
 	info.addNamed("recorded-first-entry-id", p.firstID.reply())
+	s.describeProducers(&info)
 	if len(args) == 2 {
 		info.addNamed("groups", intReply(s.countNames(groupsPrefix)))
 		info.addNamed("first-entry", s.entryAt(0))
@@ -124,7 +128,7 @@ func xinfoStream(s stream, args [][]byte, _ *Env) Reply {
 	}
 	entries := Range{Kind: Array, To: s.Len(entryTree), Add: addEntry}
 	info.addNamed("entries", entries.Read(s.Collection, 0, int(min(count, p.length)), s.e.tooLong))
-	info.addNamed("groups", s.describeNames(groupsPrefix, func(info *Reply, name []byte, v varints) {
+	info.addNamed("groups", s.describeNames(s.names(groupsPrefix), func(info *Reply, name []byte, v varints) {
 		g := s.decodeGroup(name, v)
 		g.describeProgress(info, &p)
 		g.describeMembers(info, count)
@@ -142,8 +146,11 @@ func (s stream) entryAt(rank int) Reply {
 // describeMembers adds the group's consumers, and the first count pending entries of the group and of each.
 func (g *consumerGroup) describeMembers(info *Reply, count int64) {
 	info.addNamed("pel-count", intReply(g.s.countIDs(g.pendingPrefix())))
+	if released := g.countReleased(); released > 0 { // see describeProducers
+		info.addNamed("nacked-count", intReply(released))
+	}
 	info.addNamed("pending", g.s.describePending(g.pendingBetween(streamID{}, maxStreamID), count, true))
-	info.addNamed("consumers", g.s.describeNames(g.consumersPrefix(), func(info *Reply, name []byte, v varints) {
+	info.addNamed("consumers", g.s.describeNames(g.consumers(), func(info *Reply, name []byte, v varints) {
 		c := decodeConsumer(name, v)
 		info.addNamed("seen-time", intReply(c.seen))
 		info.addNamed("active-time", intReply(c.active))

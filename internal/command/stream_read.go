@@ -363,7 +363,7 @@ func (o *streamRead) deliverIdle(g *consumerGroup, entries *Reply, now int64) bo
 		p, _ := g.findPending(idle.id)
 		it, _ := g.s.findEntry(idle.id)
 		entry := entryReply(it)
-		addDeliveryHistory(&entry, max(0, now-p.deliveredAt), p.deliveries)
+		addDeliveryHistory(&entry, g.s.idleMillis(p, now), p.deliveries)
 		if !o.add(entries, entry) {
 			return false
 		}
@@ -397,7 +397,7 @@ func (o *streamRead) findIdle(g *consumerGroup, now int64) []idleEntry {
 	cutoff := int64(math.MaxInt64) // enough entries were delivered by this time
 	for p := range g.pendingBetween(streamID{}, maxStreamID) {
 		claimAt := saturatingAdd(p.deliveredAt, o.minIdle)
-		isIdle := o.minIdle == 0 || claimAt <= now
+		isIdle := o.minIdle == 0 || claimAt <= now || g.s.isReleased(p)
 		isNext := o.blocks && (o.nextClaimAt == 0 || claimAt < o.nextClaimAt)
 		switch {
 		case isIdle && p.deliveredAt < cutoff && exists(p):

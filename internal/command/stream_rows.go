@@ -1,10 +1,12 @@
 package command
 
 import (
+	"bytes"
 	"iter"
 	"strconv"
 
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/rdb"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
@@ -17,22 +19,44 @@ import (
 //	pending  group ID consumer delivery-time delivery-count
 //	consumer group consumer seen-time active-time pending
 //	owned    group consumer ID
+//	idmp-retention seconds pairs
+//	idmp-pair      producer message ID
+//	idmp-counters  added duplicates
+//	skip
 //
 // Loading ignores first-ID and the counts of rows. Entries must ascend, and a group must precede its other
 // rows. An owned row moves a pending entry to its consumer, so a pending row may leave the consumer empty.
+// The retention must precede the pairs. Below kv.LevelSites, loading ignores the rows of producers.
+//
+// A skip row stands for a pair that has expired, or for an index of pairs, so that ranks can address the rows.
 
 var _ = registerOnStream(Command{Name: "ds|xload"}, xload)
 
-func init() { snapshotFormats[kv.TypeStream] = Range{Kind: Array, Rows: streamRowsBetween} }
-
-// streamRows iterates over all rows of a stream. A row is valid until the collection changes.
-func streamRows(c *tree.Collection) iter.Seq[[][]byte] {
-	return streamRowsBetween(c, 0, c.Len(entryTree)+c.Len(stateTree))
+// snapshot returns the Range with which DS SNAPSHOT reads all rows.
+func (s stream) snapshot() Range {
+	frozen := &Env{Now: s.e.Now}
+	rows := func(c *tree.Collection, from, to int) iter.Seq[[][]byte] {
+		return stream{c, frozen}.rowsBetween(from, to)
+	}
+	return Range{Kind: Array, To: s.countRows(), Rows: rows}
 }
 
-// streamRowsBetween iterates over the rows [from, to).
-func streamRowsBetween(c *tree.Collection, from, to int) iter.Seq[[][]byte] {
-	s, length := stream{Collection: c}, c.Len(entryTree)
+func (s stream) countRows() int { return s.Len(entryTree) + s.Len(stateTree) }
+
+// rows iterates over all rows but the skip rows. A row is valid until the collection changes.
+func (s stream) rows() iter.Seq[[][]byte] {
+	return func(yield func([][]byte) bool) {
+		for row := range s.rowsBetween(0, s.countRows()) {
+			if string(row[0]) != rdb.RowSkip && !yield(row) {
+				return
+			}
+		}
+	}
+}
+
+// rowsBetween iterates over the rows [from, to).
+func (s stream) rowsBetween(from, to int) iter.Seq[[][]byte] {
+	length := s.Len(entryTree)
 	return func(yield func([][]byte) bool) {
 		if from == 0 && to > 0 {
 			h := s.readHeader()
@@ -73,8 +97,24 @@ func wordsOf(kind string, values ...any) [][]byte {
 	return row
 }
 
-// stateRow returns the row for an item of a group.
+// stateRow returns the row for a state item other than the header.
 func (s stream) stateRow(it tree.Item) [][]byte {
+	v := varints(it.Value)
+	switch p, isPair := decodePairByAge(it); {
+	case bytes.HasPrefix(it.Key, groupsPrefix):
+		return s.groupRow(it)
+	case bytes.Equal(it.Key, retentionKey):
+		return wordsOf(rdb.RowRetention, v.next(), v.next())
+	case bytes.Equal(it.Key, pairCountersKey):
+		return wordsOf(rdb.RowCounters, v.next(), v.next())
+	case isPair && p.expiry > s.e.Now:
+		return wordsOf(rdb.RowPair, p.producer, p.message, p.id)
+	}
+	return wordsOf(rdb.RowSkip)
+}
+
+// groupRow returns the row for an item of a group.
+func (s stream) groupRow(it tree.Item) [][]byte {
 	group, rest := cutName(it.Key[len(groupsPrefix):])
 	if len(rest) == 0 {
 		g := s.decodeGroup(group, it.Value)
@@ -115,16 +155,18 @@ func (p *rowParser) name(i int) []byte {
 	return p.words[i]
 }
 
-// streamRowWords has the number of words in each kind of row but an entry.
-var streamRowWords = map[string]int{"stream": 7, "group": 6, "pending": 6, "consumer": 6, "owned": 4}
-
 const errStreamRow = "ERR invalid row of a stream"
 
-// loadStreamRow adds a row to a stream, or to an empty collection. It returns an error reply, or "".
-func loadStreamRow(c *tree.Collection, row [][]byte) (failure string) {
-	s, p := stream{Collection: c}, rowParser{words: row}
+// loadRow adds a row to a stream, or to an empty collection. It returns an error reply, or "".
+func (s stream) loadRow(row rdb.Row) (failure string) {
+	p := rowParser{words: row}
 	switch s.create(); {
-	case len(row) >= 4 && len(row)%2 == 0 && string(row[0]) == "entry":
+	case !row.Complete():
+		return errStreamRow + ": unknown kind, or wrong number of words"
+	case row.Kind() == rdb.RowSkip, row.OfProducers() && s.e.Level < kv.LevelSites:
+	case row.OfProducers():
+		s.loadProducerRow(&p)
+	case row.Kind() == rdb.RowEntry:
 		id := p.id(1)
 		if p.invalid || !s.lastEntryID().before(id) {
 			return errStreamRow + ": the IDs of entries must be valid and ascend"
@@ -133,9 +175,7 @@ func loadStreamRow(c *tree.Collection, row [][]byte) (failure string) {
 		if s.appendEntry(id, row[2:]); h.added >= int64(s.Len(entryTree)) {
 			s.writeHeader(h) // the stream row has counted this entry
 		}
-	case len(row) == 0 || len(row) != streamRowWords[string(row[0])]:
-		return errStreamRow + ": unknown kind, or wrong number of words"
-	case string(row[0]) == "stream":
+	case row.Kind() == rdb.RowStream:
 		if h := (streamHeader{p.id(3), p.id(4), p.number(5, 0)}); !p.invalid {
 			s.writeHeader(h)
 		}
@@ -146,6 +186,24 @@ func loadStreamRow(c *tree.Collection, row [][]byte) (failure string) {
 		return errStreamRow + ": a name is too long, or an ID or number is invalid"
 	}
 	return failure
+}
+
+func (s stream) loadProducerRow(p *rowParser) {
+	switch string(p.words[0]) {
+	case rdb.RowRetention:
+		retention := rdb.Retention{Seconds: p.number(1, 1), Pairs: p.number(2, 1)}
+		if p.invalid = p.invalid || !retention.Valid(); !p.invalid {
+			s.writeRetention(retention)
+		}
+	case rdb.RowCounters:
+		if c := (pairCounters{p.number(1, 0), p.number(2, 0)}); !p.invalid {
+			s.writePairCounters(c)
+		}
+	default:
+		if producer, message, id := p.name(1), p.name(2), p.id(3); !p.invalid {
+			s.loadPair(producer, message, id)
+		}
+	}
 }
 
 func (s stream) loadGroupRow(p *rowParser) (failure string) {
@@ -199,7 +257,7 @@ func xload(r *Record, args [][]byte, e *Env) Reply {
 		if int64(entrySize(row)) > e.MaxValue+4*entrySlack {
 			return errorReply(ErrTooLong)
 		}
-		if failure := loadStreamRow(s.Collection, row); failure != "" {
+		if failure := s.loadRow(row); failure != "" {
 			return errorReply(failure)
 		}
 		args = args[1+n:]
@@ -210,9 +268,9 @@ func xload(r *Record, args [][]byte, e *Env) Reply {
 
 // salvageStream returns a consistent stream with the rows that a damaged one has left.
 func salvageStream(damaged *tree.Collection, e *Env) *tree.Collection {
-	saved := e.newCollection()
-	for row := range streamRows(damaged) {
-		loadStreamRow(saved, row) // fails for a row whose group or pending entry is lost
+	saved := stream{e.newCollection(), e}
+	for row := range (stream{damaged, e}).rows() {
+		saved.loadRow(row) // fails for a row whose group or pending entry is lost
 	}
-	return saved
+	return saved.Collection
 }

@@ -3,6 +3,9 @@ package command
 import (
 	"bytes"
 	"math"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/rdb"
 )
 
 // This file implements the commands on the entries of one stream.
@@ -35,15 +38,19 @@ func (e *Env) wallMillis() int64 { return max(0, e.Now+e.WallOffset) }
 // addOptions are the arguments of XADD.
 type addOptions struct {
 	trimOptions
+	producerOption
 	mustExist       bool
 	id              streamID
 	autoID, autoSeq bool
 	fields          [][]byte
 }
 
-func (o *addOptions) parse(args [][]byte) (failure string) {
+func (o *addOptions) parse(args [][]byte, level kv.FormatLevel) (failure string) {
 	for len(args) > 0 {
 		used, failure := o.parseOption(args)
+		if used == 0 && failure == "" && level >= kv.LevelSites {
+			used, failure = o.parseProducer(args)
+		}
 		if failure != "" {
 			return failure
 		}
@@ -60,6 +67,8 @@ func (o *addOptions) parse(args [][]byte) (failure string) {
 	}
 	switch failure = o.check(false); {
 	case failure != "":
+	case o.producer != nil && o.fields != nil && !o.autoID:
+		return errPairNeedsID
 	case len(o.fields) == 0 || len(o.fields)%2 == 1:
 		return ArityError("xadd")
 	case !o.autoID && !o.autoSeq && o.id.isZero():
@@ -96,7 +105,7 @@ func (o *addOptions) chooseID(last streamID, now int64) streamID {
 
 func xadd(r *Record, args [][]byte, e *Env) Reply {
 	var o addOptions
-	if failure := o.parse(args[1:]); failure != "" {
+	if failure := o.parse(args[1:], e.Level); failure != "" {
 		return errorReply(failure)
 	}
 	s, ok := r.openStream(e)
@@ -108,6 +117,15 @@ func xadd(r *Record, args [][]byte, e *Env) Reply {
 	case int64(entrySize(o.fields)) > e.MaxValue+entrySlack:
 		return errorReply(ErrTooLong)
 	}
+	if o.producer != nil && o.message == nil {
+		e.chargeBytes(entrySize(o.fields))
+		o.message = rdb.DeriveMessageID(o.fields)
+	}
+	firstID, isRepeat := s.findRepeat(&o.producerOption)
+	if isRepeat {
+		r.countRepeat(s)
+		return firstID.reply()
+	}
 	last := s.readHeader().lastID
 	id := o.chooseID(last, e.wallMillis())
 	switch {
@@ -118,6 +136,11 @@ func xadd(r *Record, args [][]byte, e *Env) Reply {
 	}
 	s.create()
 	s.appendEntry(id, o.fields)
+	s.removeExpiredPairs()
+	if o.producer != nil {
+		s.trackPair(o.producer, o.message, id, e.Now)
+		s.addToPairCounters(pairCounters{added: 1})
+	}
 	if r.addEvent("xadd"); s.trim(&o.trimOptions) > 0 {
 		r.addEvent("xtrim")
 	}

@@ -168,7 +168,8 @@ func TestMissingPagesDoNotChangeStreams(t *testing.T) {
 		"xpending s G - + N", "xpending s G I + N C", "xclaim s G C 0 I I I force lastid I", "xautoclaim s G C 0 - count N", "xinfo groups s",
 		"xinfo consumers s G", "xinfo stream s full count N", "copy s t replace", "xgroup destroy t G", "xinfo stream t",
 		"ds xload t 6 pending G I C 0 1 4 owned G C I", "xdelex s P ids 2 I I", "xackdel s G P ids 3 I I I", "xadd s P maxlen 50 1-* f v",
-		"xreadgroup group G C count N claim 0 streams s >")
+		"xreadgroup group G C count N claim 0 streams s >", "xnack s G silent ids 2 I I force", "xidmprecord s C N I",
+		"xadd u idmp C N * f v", "xadd u idmp N N * f v", "xadd u idmpauto C maxlen 5 * f N", "xcfgset s idmp-maxsize N", "xinfo stream u")
 	for seed := range uint64(3) {
 		cfg := tree.Config{
 			PageBytes: 64, BufferBytes: 64, CheckpointBytes: 200, CheckpointChanges: 8, MaxRecordBytes: 2000, MaxDirtyNodes: 60,
@@ -181,12 +182,15 @@ func TestMissingPagesDoNotChangeStreams(t *testing.T) {
 			if added += int(BoolToInt(words[0] == "xadd")); rng.IntN(3) == 0 {
 				paged.dropCache(cfg)
 			}
+			paged.now += 1000
+			reference.now += 1000
 			got, gotEvents := paged.do(words...)
 			if want, events := reference.do(words...); got != want || gotEvents != events || strings.Contains(got, "but N is") {
 				t.Fatalf("seed %d: %q\npaged     %.300s (%s)\nin memory %.300s (%s)", seed, words, got, gotEvents, want, events)
 			}
 		}
-		if !slices.Equal(paged.listItems("s"), reference.listItems("s")) || paged.lacked == 0 || paged.longer == 0 {
+		isSame := func(key string) bool { return slices.Equal(paged.listItems(key), reference.listItems(key)) }
+		if !isSame("s") || !isSame("u") || paged.lacked == 0 || paged.longer == 0 {
 			t.Errorf("seed %d: the streams differ, or only %d runs lacked pages and %d were long", seed, paged.lacked, paged.longer)
 		}
 	}
@@ -202,13 +206,16 @@ func TestSalvagedStreamIsConsistent(t *testing.T) {
 		for i := range 12 {
 			s.do("xadd", "s", "1-*", "f", "v")
 			s.do("xreadgroup", "group", "g", fmt.Sprint(i%2), "streams", "s", ">")
+			if i%4 == 0 {
+				s.do("xidmprecord", "s", "p", fmt.Sprint(i), fmt.Sprint("1-", i))
+			}
 		}
 		if lost > s.lastID {
 			break
 		}
 		delete(s.pages, lost)
 		s.dropCache(cfg)
-		r, e := new(s.records["s"]), &Env{Trees: &tree.Reader{Cache: s.cache, Host: s}}
+		r, e := new(s.records["s"]), &Env{Trees: &tree.Reader{Cache: s.cache, Host: s}, Level: s.level}
 		Salvage.Run(r, &Args{}, e)
 		damaged += r.Writes
 		s.commit(map[string]*Record{"s": r})
@@ -218,6 +225,11 @@ func TestSalvagedStreamIsConsistent(t *testing.T) {
 		second, _ := s.do("xpending", "s", "g", "-", "+", "99", "1")
 		if id, _ := s.do("xadd", "s", "2", "f", "v"); id != "2-0" || strings.Count(all, "[1-") != strings.Count(first+second, "[1-") {
 			t.Errorf("without page %d: XADD returns %s, and %s are pending, %s and %s", lost, id, all, first, second)
+		}
+		items := strings.Join(s.listItems("s"), "\n")
+		countItems := func(prefix []byte) int { return strings.Count(items, fmt.Sprintf("\n%d %x", stateTree, prefix)) }
+		if n := countItems(pairsByAgePrefix); countItems(pairsByExpiryPrefix) != n || countItems(pairsByMessagePrefix) != n {
+			t.Errorf("without page %d, the indexes of pairs differ:\n%s", lost, items)
 		}
 	}
 	if damaged == 0 {

@@ -12,8 +12,8 @@ import (
 // unknown name is an error: a misspelled "-flushal" must not leave FLUSHALL allowed.
 var unsupportedNames = strings.Fields(`
 	@array @cms @cuckoo @graph @search @tdigest @timeseries @topk @vectorset
-	client|import-source clusterscan commandlog hotkeys sentinel sflush trimslots xcfgset
-	backup blmovem himport increx lmovem sdiffcard sunioncard xidmprecord xnack
+	client|import-source clusterscan commandlog hotkeys sentinel sflush trimslots
+	backup blmovem himport increx lmovem sdiffcard sunioncard
 	cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations cluster|migrateslots cluster|migration
 	cluster|syncslots
 	arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop

@@ -1,6 +1,9 @@
 package spec
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Names says which commands clients and scripts can call, and under which names. The zero value has them all.
 type Names struct {
@@ -12,7 +15,8 @@ type Names struct {
 // stands for, or to "" if the name is unknown to them.
 type Renamed map[string]string
 
-// ModuleAccess is the set of reasons for which clients don't see commands that Redis has in modules.
+// ModuleAccess is the set of reasons for which clients don't see commands that Redis has in modules, or
+// only in its later versions.
 //
 // Hidden commands are unknown, and do not merely fail, because applications detect JSON by that error. Dapr
 // then stores its state in documents, and no longer reads the hashes that it wrote before.
@@ -20,10 +24,11 @@ type ModuleAccess uint8
 
 // The empty set, and the reasons.
 const (
-	AllVisible      ModuleAccess = 0
-	JSONTurnedOff   ModuleAccess = 1 // by a setting
-	JSONNeedsLevel  ModuleAccess = 2 // the store's format level has no documents
-	BloomNeedsLevel ModuleAccess = 4 // the store's format level has no Bloom filters
+	AllVisible       ModuleAccess = 0
+	JSONTurnedOff    ModuleAccess = 1 // by a setting
+	JSONNeedsLevel   ModuleAccess = 2 // the store's format level has no documents
+	BloomNeedsLevel  ModuleAccess = 4 // the store's format level has no Bloom filters
+	StreamsNeedLevel ModuleAccess = 8 // the store's format level has no idempotent producers, and no XNACK
 )
 
 // Lookup is like the function Lookup, for a command from a client or a script. It replaces a new name in argv
@@ -49,7 +54,22 @@ func (a ModuleAccess) HidesGroup(group string) bool {
 }
 
 // Hides reports whether a command is hidden. row may be nil.
-func (a ModuleAccess) Hides(row *Row) bool { return row != nil && a.HidesGroup(row.Group) }
+func (a ModuleAccess) Hides(row *Row) bool {
+	return row != nil && (a.HidesGroup(row.Group) || a&StreamsNeedLevel != 0 && row.isLateStreamCommand())
+}
+
+// VisibleArgs returns the syntax of a command, without the options that are hidden.
+func (a ModuleAccess) VisibleArgs(row *Row) []Arg {
+	if a&StreamsNeedLevel == 0 || row.Name != "xadd" {
+		return row.Args
+	}
+	return slices.DeleteFunc(slices.Clone(row.Args), func(arg Arg) bool { return arg.Name == "idmp" })
+}
+
+// isLateStreamCommand reports whether the command is one that streams have from kv.LevelSites on.
+func (r *Row) isLateStreamCommand() bool {
+	return r.Name == "xcfgset" || r.Name == "xidmprecord" || r.Name == "xnack"
+}
 
 // Remedy returns the text that ends the error for an unknown command, or "" unless argv names a hidden one.
 func (a ModuleAccess) Remedy(argv [][]byte) string {
@@ -57,6 +77,8 @@ func (a ModuleAccess) Remedy(argv [][]byte) string {
 	switch {
 	case !a.Hides(row):
 		return ""
+	case row.isLateStreamCommand():
+		return "(this store has an older format without this command: dsctl upgrade-format raises it)"
 	case row.Group == "bloom":
 		return "(this store has an older format without Bloom filters: dsctl upgrade-format raises it)"
 	case a&JSONTurnedOff != 0:

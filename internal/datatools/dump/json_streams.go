@@ -23,6 +23,10 @@ var rowForms = map[string]rowForm{
 	rdb.RowGroup:    {"tin--", `["group",GROUP,LAST-DELIVERED-ID,ENTRIES-READ]`},
 	rdb.RowConsumer: {"ttnn-", `["consumer",GROUP,CONSUMER,SEEN-TIME,ACTIVE-TIME]`},
 	rdb.RowPending:  {"titnn", `["pending",GROUP,ID,CONSUMER,DELIVERY-TIME,DELIVERY-COUNT]`},
+
+	rdb.RowRetention: {"nn", `["idmp-retention",SECONDS,PAIRS]`},
+	rdb.RowPair:      {"tti", `["idmp-pair",PRODUCER,MESSAGE,ID]`},
+	rdb.RowCounters:  {"nn", `["idmp-counters",ADDED,DUPLICATES]`},
 }
 
 // letter returns the letter for the word at an index of a row.
@@ -49,7 +53,7 @@ func (j *jsonWriter) writeRow(row rdb.Row) {
 	_ = j.w.WriteByte(']')
 }
 
-var errNoRow = errors.New(`a stream has the form [["entry","1-0","field","value"],…], and may also have the rows "stream", "group", "consumer" and "pending"`)
+var errNoRow = errors.New(`a stream has the form [["entry","1-0","field","value"],…], and may also have the rows "stream", "group", "consumer", "pending", "idmp-retention", "idmp-pair" and "idmp-counters"`)
 
 // readRow reads a row of a stream into the current member.
 func (j *jsonReader) readRow(s *jsonScanner) (err error) {
@@ -123,10 +127,35 @@ type rowOrder struct {
 	added     int64
 	group     []byte // nil before the first one
 	unnamed   bool   // the group has a consumer whose name is empty
+
+	inProducers bool
+	producer    []byte // of the last pair
+}
+
+// checkProducerRow checks a row for which OfProducers is true.
+func (o *rowOrder) checkProducerRow(row rdb.Row) error {
+	switch kind := row.Kind(); {
+	case kind == rdb.RowRetention && o.inProducers:
+		return fmt.Errorf("the %s row must precede the other rows of producers", kind)
+	case kind == rdb.RowRetention && !row.Retention().Valid():
+		return fmt.Errorf("the %s row needs 1 to %d seconds, and 1 to %d pairs", kind, rdb.MaxRetention.Seconds, rdb.MaxRetention.Pairs)
+	case kind == rdb.RowCounters && min(row.Number(1), row.Number(2)) < 0:
+		return fmt.Errorf("the %s row has a negative number", kind)
+	case kind == rdb.RowPair && bytes.Compare(row[1], o.producer) < 0:
+		return fmt.Errorf("the %s rows must be sorted by producer, and %.60q comes too late", kind, row[1])
+	case kind == rdb.RowPair:
+		o.producer = append(o.producer[:0], row[1]...)
+	}
+	o.inProducers = true
+	return nil
 }
 
 func (o *rowOrder) check(row rdb.Row) error {
 	switch kind := row.Kind(); {
+	case row.OfProducers():
+		return o.checkProducerRow(row)
+	case o.inProducers:
+		return fmt.Errorf("the %s row must precede the rows of producers", kind)
 	case kind == rdb.RowGroup:
 		o.group, o.unnamed = append([]byte{}, row[1]...), false
 	case kind == rdb.RowConsumer || kind == rdb.RowPending:

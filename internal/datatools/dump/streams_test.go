@@ -55,6 +55,39 @@ func TestStreamInEveryFormat(t *testing.T) {
 	}
 }
 
+// Only pairs need the format of Redis 8.6, which also has the counters and the active times that older ones lack.
+func TestProducersInEveryFormat(t *testing.T) {
+	plain := []string{"entry 1-0 f v", "stream 0 0-0 1-0 0-0 1 0"}
+	summary := []string{"idmp-retention 5 7", "idmp-counters 3 1"}
+	withPairs := []string{summary[0], "idmp-pair p a 1-0", "idmp-pair p \xff 1-0", "idmp-pair q a 1-0", summary[1]}
+	active := append(slices.Clone(smallStream), "consumer last c 10 -1 0")
+	for _, c := range []struct {
+		rows    []string
+		version int
+	}{
+		{slices.Concat(plain, summary), rdb.Redis50},
+		{slices.Concat(smallStream, summary[1:]), rdb.Redis70},
+		{slices.Concat(plain, withPairs[1:2]), rdb.Redis86},
+		{slices.Concat(active, withPairs), rdb.Redis86},
+	} {
+		var file bytes.Buffer
+		w := NewRDB(&file, c.version, "")
+		require.NoError(t, w.Write(streamOf(c.rows...)))
+		require.NoError(t, w.Write(streamOf(plain...)))
+		require.NoError(t, w.Close())
+		require.Equal(t, w.NeededVersion(), c.version)
+		got, err := readAll(file.Bytes())
+		if err != io.EOF || got[0] != formatRecord(streamOf(c.rows...)) || got[1] != formatRecord(streamOf(plain...)) {
+			t.Errorf("RDB of %q: %q, %v", c.rows, got, err)
+		}
+		lines := encode(t, NewJSON, streamOf(c.rows...))
+		from, _ := Open(bytes.NewReader(lines))
+		if r, err := from.Next(); err != nil || !bytes.Equal(encode(t, NewJSON, r), lines) || !bytes.Contains(lines, []byte(`["idmp-`)) {
+			t.Errorf("JSON: %s, %v", lines, err)
+		}
+	}
+}
+
 func TestDamagedStreams(t *testing.T) {
 	for _, c := range []struct{ from, to, want string }{
 		{"entry 2-0", "entry 1-5", "the IDs of a stream do not ascend"},
@@ -73,19 +106,24 @@ func TestDamagedStreams(t *testing.T) {
 		}
 	}
 	for rows, want := range map[string]string{
-		`"1-0"`:                                              "a stream has the form",
-		`["owned","g","c","1-0"]`:                            "a stream has the form",
-		`["entry","1-0","f"]`:                                `has the form ["entry",ID,FIELD,VALUE,…]`,
-		`["entry","1","f","v"]`:                              `"1" is not a stream ID`,
-		`["entry","0-0","f","v"]`:                            "must ascend from 0-1",
-		`["group","g","0-0"]`:                                `has the form ["group",`,
-		`["group","g","0-0",1,2]`:                            `has the form ["group",`,
-		`["group","g","0-0","1"]`:                            "expected a whole number",
-		`["consumer","g","c",1,1]`:                           `must follow the row of its group "g"`,
-		`["stream","1-0","2-0",1]`:                           "exceeds its last ID",
-		`["group","g","0-0",0],["entry","1-0","f","v"]`:      "must precede the groups",
-		`["stream","1-0","0-0",1],["entry","2-0","f","v"]`:   "a lower last ID",
-		`["group","g","0-0",0],["pending","g","1-0","",1,1]`: "has no consumer",
+		`"1-0"`:                                                   "a stream has the form",
+		`["owned","g","c","1-0"]`:                                 "a stream has the form",
+		`["entry","1-0","f"]`:                                     `has the form ["entry",ID,FIELD,VALUE,…]`,
+		`["entry","1","f","v"]`:                                   `"1" is not a stream ID`,
+		`["entry","0-0","f","v"]`:                                 "must ascend from 0-1",
+		`["group","g","0-0"]`:                                     `has the form ["group",`,
+		`["group","g","0-0",1,2]`:                                 `has the form ["group",`,
+		`["group","g","0-0","1"]`:                                 "expected a whole number",
+		`["consumer","g","c",1,1]`:                                `must follow the row of its group "g"`,
+		`["stream","1-0","2-0",1]`:                                "exceeds its last ID",
+		`["group","g","0-0",0],["entry","1-0","f","v"]`:           "must precede the groups",
+		`["stream","1-0","0-0",1],["entry","2-0","f","v"]`:        "a lower last ID",
+		`["group","g","0-0",0],["pending","g","1-0","",1,1]`:      "has no consumer",
+		`["idmp-retention",0,1]`:                                  "needs 1 to 86400 seconds",
+		`["idmp-counters",-1,1]`:                                  "a negative number",
+		`["idmp-counters",1,1],["idmp-retention",1,1]`:            "must precede the other rows",
+		`["idmp-counters",1,1],["entry","1-0","f","v"]`:           "must precede the rows of producers",
+		`["idmp-pair","q","a","1-0"],["idmp-pair","p","a","1-0"]`: "sorted by producer",
 	} {
 		if got, _ := readAll([]byte(`{"key":"k","type":"stream","value":[` + rows + `]}`)); !strings.Contains(got[0], want) {
 			t.Errorf("%s: %q, want %s", rows, got, want)

@@ -124,7 +124,9 @@ type memberReader struct {
 
 func (in *memberReader) readSlice(s *Snapshot, n int64, visit func(*dump.Member) error) (err error) {
 	for ; n > 0 && err == nil; n-- {
-		if err = in.readMember(s); err == nil {
+		err = in.readMember(s)
+		isSkipped := err == nil && s.Type == kv.TypeStream && in.member.Row.Kind() == rdb.RowSkip
+		if err == nil && !isSkipped {
 			err = visit(&in.member)
 		}
 	}

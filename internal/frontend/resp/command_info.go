@@ -136,7 +136,7 @@ func (c *commandSpec) appendStreamsKeySpec(b []byte, resp3 bool) []byte {
 }
 
 // appendDocs appends the command's entry in the reply of COMMAND DOCS.
-func (c *commandSpec) appendDocs(b []byte, resp3 bool) []byte {
+func (c *commandSpec) appendDocs(b []byte, access spec.ModuleAccess, resp3 bool) []byte {
 	fields := []Setting{{"summary", c.Summary}, {"since", c.Since}, {"group", c.Group}}
 	n := len(fields)
 	if len(c.Args) > 0 {
@@ -150,14 +150,14 @@ func (c *commandSpec) appendDocs(b []byte, resp3 bool) []byte {
 		b = appendBulkString(appendBulkString(b, f.Name), f.Value)
 	}
 	if len(c.Args) > 0 {
-		b = appendArgs(appendBulkString(b, "arguments"), c.Args, resp3)
+		b = appendArgs(appendBulkString(b, "arguments"), access.VisibleArgs(c.Row), resp3)
 	}
 	if len(c.subcommands) == 0 {
 		return b
 	}
 	b = appendMap(appendBulkString(b, "subcommands"), len(c.subcommands), resp3)
 	for _, sub := range c.subcommands {
-		b = sub.appendDocs(appendBulkString(b, sub.name), resp3)
+		b = sub.appendDocs(appendBulkString(b, sub.name), access, resp3)
 	}
 	return b
 }

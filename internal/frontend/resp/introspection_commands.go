@@ -61,7 +61,7 @@ func commandDocs(c *call) {
 	}
 	b := appendMap(c.buffer(), len(list), c.client.Resp3)
 	for _, cmd := range list {
-		b = cmd.appendDocs(appendBulkString(b, cmd.name), c.client.Resp3)
+		b = cmd.appendDocs(appendBulkString(b, cmd.name), c.client.moduleAccess(), c.client.Resp3)
 	}
 	c.reply(b)
 }

@@ -84,6 +84,23 @@ func TestToolsSeeJSONDespiteTheSetting(t *testing.T) {
 	runExchanges(t, r, []exchange{{"DS ANYSIZE\r\nCOMMAND INFO json.get", "+OK *1 $-1"}})
 }
 
+func TestLateStreamCommandsAreUnknownBelowTheirLevel(t *testing.T) {
+	const remedy = "(this store has an older format without this command: dsctl upgrade-format raises it)"
+	r := newRig(nil)
+	for _, r.host.modules = range []spec.ModuleAccess{spec.AllVisible, spec.StreamsNeedLevel} {
+		r.feed([]byte("COMMAND DOCS xadd\r\n"))
+		if out := r.takeOutput(); strings.Contains(out, "IDMP") != (r.host.modules == spec.AllVisible) {
+			t.Errorf("with access %d: %q", r.host.modules, out)
+		}
+	}
+	runExchanges(t, r, []exchange{
+		{"XNACK", "-ERR unknown command 'XNACK', with args beginning with: " + remedy},
+		{`EVAL "return redis.pcall('XCFGSET', KEYS[1])" 1 k`, "-ERR Unknown Redis command called from script " + remedy},
+		{"COMMAND INFO xidmprecord", "*1 $-1"},
+		{"DS ANYSIZE\r\nXNACK", "+OK -ERR wrong number of arguments for 'xnack' command"},
+	})
+}
+
 func TestBloomFiltersAreUnknownBelowTheirLevel(t *testing.T) {
 	const remedy = "(this store has an older format without Bloom filters: dsctl upgrade-format raises it)"
 	r := newRig(nil)

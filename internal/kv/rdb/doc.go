@@ -8,5 +8,6 @@
 // checksum, and holds each value in memory.
 //
 // The oldest encoding lets as many versions of Redis as possible load a value. Rejected: the stream format
-// of Redis 7.2, which adds only the consumers' active times, and which Redis 7.0 refuses.
+// of Redis 7.2, which adds only the consumers' active times, and which Redis 7.0 refuses. Rejected too: the format
+// of Redis 8.6 for each stream that has ever had an idempotent producer; see stream_producers.go.
 package rdb

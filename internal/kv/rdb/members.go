@@ -26,7 +26,8 @@ type memberDecoder struct {
 	entries     int // read from the string so far
 	entriesEach int // for each member
 
-	stream streamState
+	stream  streamState
+	summary *producerSummary // from an auxiliary field before the key, or nil
 }
 
 // entriesPerMember returns how many entries of a packed encoding make one member.

@@ -16,11 +16,18 @@ import (
 //	pending  GROUP ID CONSUMER DELIVERY-TIME DELIVERY-COUNT
 //	consumer GROUP CONSUMER SEEN-TIME ACTIVE-TIME pending
 //	owned    GROUP CONSUMER ID
+//	idmp-retention SECONDS PAIRS
+//	idmp-pair      PRODUCER MESSAGE ID
+//	idmp-counters  ADDED DUPLICATES
+//	skip
 //
 // The entries, by ID, and the stream row come first. Each group is followed by its pending entries, by ID,
 // and then by its consumers, each with the IDs that it owns. RDB names the owner only there, so a Reader
 // leaves CONSUMER empty in a pending row. The words in lower case follow from other rows: a Reader sets them
 // to zero, and a Writer ignores them.
+//
+// The rows of idempotent producers come last, and each is optional. The pairs are in the order of their
+// producers. Only DS SNAPSHOT READ has skip rows, which mean nothing.
 type Row [][]byte
 
 // MaxRowWords is the most words that a Row may have.
@@ -34,10 +41,18 @@ const (
 	RowPending  = "pending"
 	RowConsumer = "consumer"
 	RowOwned    = "owned"
+
+	RowRetention = "idmp-retention"
+	RowPair      = "idmp-pair"
+	RowCounters  = "idmp-counters"
+	RowSkip      = "skip"
 )
 
 // rowWords has the number of words of each kind of row. An entry may have more.
-var rowWords = map[string]int{RowEntry: 4, RowStream: 7, RowGroup: 6, RowPending: 6, RowConsumer: 6, RowOwned: 4}
+var rowWords = map[string]int{
+	RowEntry: 4, RowStream: 7, RowGroup: 6, RowPending: 6, RowConsumer: 6, RowOwned: 4,
+	RowRetention: 3, RowPair: 4, RowCounters: 3, RowSkip: 1,
+}
 
 // Complete reports whether the row is of a known kind, and has as many words as that needs.
 func (r Row) Complete() bool {
@@ -46,6 +61,11 @@ func (r Row) Complete() bool {
 
 // Kind returns the row's first word.
 func (r Row) Kind() string { return string(r[0]) }
+
+// OfProducers reports whether the row is about idempotent producers. It may be empty.
+func (r Row) OfProducers() bool {
+	return len(r) > 0 && (r.Kind() == RowRetention || r.Kind() == RowPair || r.Kind() == RowCounters)
+}
 
 // ID returns the word at an index, which must be an ID.
 func (r Row) ID(i int) StreamID {

@@ -13,7 +13,7 @@ const (
 	streamPlain       = 1 + iota // Redis 5.0
 	streamCounters               // Redis 7.0: entries added and read, the highest deleted ID
 	streamActiveTimes            // Redis 7.2
-	streamProducers              // Redis 8.6: the IDs of idempotent producers, which the store has no use for
+	streamProducers              // Redis 8.6: the IDs of idempotent producers
 	streamReleased               // Redis 8.8: pending entries that XNACK has taken from their consumers
 )
 
@@ -42,9 +42,7 @@ func streamReader(format int) func(*memberDecoder) {
 		for n := m.readCount(); n > 0 && m.err == nil; n-- {
 			m.readGroup(format, lastID)
 		}
-		if format >= streamProducers {
-			m.skipLayout("ll(s(sll))ll")
-		}
+		m.readProducers(format)
 	}
 }
 
@@ -225,8 +223,8 @@ func (m *memberDecoder) readReleased(unowned *idSet, consumerExists bool) {
 	}
 }
 
-// readNextName reads the name of a group or a consumer. previous is nil for the first one. Redis writes the
-// names in order, so a repeated one follows itself.
+// readNextName reads the name of a group, a consumer or a producer. previous is nil for the first one. Redis writes
+// the names in order, so a repeated one follows itself.
 func (m *memberDecoder) readNextName(kind string, previous []byte) []byte {
 	name := m.readBytes([]byte{})
 	if previous != nil && bytes.Equal(previous, name) {

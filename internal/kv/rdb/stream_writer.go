@@ -22,8 +22,8 @@ const (
 	nodeBytes   = 4096
 )
 
-// streamEncoder encodes the rows of a stream. It does not write the consumers' active times, because only
-// Redis 7.2 and later could read that.
+// streamEncoder encodes the rows of a stream. It writes the consumers' active times only together with
+// producers, because only Redis 7.2 and later can read them.
 type streamEncoder struct {
 	to      Buffer
 	written int64
@@ -44,6 +44,10 @@ type streamEncoder struct {
 	// or the consumers of a group; the IDs of a consumer.
 	lists       []openCount
 	inConsumers bool
+
+	summary    producerSummary
+	producer   []byte // of the last pair
+	insertions []insertion
 }
 
 type openCount struct {
@@ -53,20 +57,40 @@ type openCount struct {
 
 var errRowOrder = errors.New("the rows of a stream are out of order")
 
-// encodeStream writes a stream to an empty buffer, and returns its type code.
-func encodeStream(to Buffer, rows Members) (code byte, err error) {
-	e := &streamEncoder{to: to}
+// encodeStream writes a stream to an empty buffer, whose contents must then pass through completeInto.
+func encodeStream(to Buffer, rows Members, isPayload bool) (*streamEncoder, error) {
+	e := &streamEncoder{to: to, summary: noProducers}
 	e.openList()
 	if err := rows(e.add); err != nil {
-		return 0, err
+		return nil, err
 	}
+	if isPayload && e.code != typeStreamProducers && e.summary.Retention != DefaultRetention {
+		e.beginProducers()
+	}
+	if e.code == typeStreamProducers {
+		e.endProducers()
+	} else {
+		e.endGroups()
+	}
+	return e, e.err
+}
+
+// completeInto returns a Sink that passes on the contents of the buffer in the format of e.code.
+func (e *streamEncoder) completeInto(to Sink) Sink {
+	if e.code != typeStreamProducers {
+		return to
+	}
+	return &inserter{to: to, left: e.insertions}
+}
+
+// endGroups ends all that precedes the producers.
+func (e *streamEncoder) endGroups() {
 	if e.code == 0 {
 		e.endEntries(false)
 	} else {
 		e.beginConsumers()
 	}
 	e.closeLists(0)
-	return e.code, e.err
 }
 
 func (e *streamEncoder) write(b []byte) {
@@ -99,6 +123,10 @@ func (e *streamEncoder) writeItem(b []byte) {
 
 func (e *streamEncoder) add(m *Member) error {
 	switch row, kind := m.Row, m.Row.Kind(); {
+	case row.OfProducers():
+		return e.addProducerRow(row)
+	case e.code == typeStreamProducers:
+		return errRowOrder
 	case kind == RowEntry && e.code == 0:
 		e.addEntry(row.ID(1), row[2:])
 	case kind == RowStream && e.code == 0:
@@ -122,6 +150,7 @@ func (e *streamEncoder) add(m *Member) error {
 		e.beginConsumers()
 		e.closeLists(2)
 		e.writeItem(binary.LittleEndian.AppendUint64(appendString(e.b, row[2]), uint64(row.Number(3))))
+		e.insertions = append(e.insertions, insertion{e.written, binary.LittleEndian.AppendUint64(nil, uint64(row.Number(4)))})
 		e.openList()
 	case kind == RowOwned && len(e.lists) == 3:
 		e.writeItem(row.ID(3).AppendRaw(e.b))
@@ -151,11 +180,15 @@ func (e *streamEncoder) endEntries(hasGroups bool) {
 		e.err, e.stream = errRowOrder, make(Row, 6)
 	}
 	maxDeleted, added := e.stream.ID(4), uint64(e.stream.Number(5))
-	b := appendID(appendLength(e.b, e.length), e.stream.ID(3))
-	if e.code = typeStream; hasGroups || maxDeleted != (StreamID{}) || added != e.length {
-		e.code, b = typeStreamCounters, appendLength(appendID(appendID(b, e.first), maxDeleted), added)
+	e.write(appendID(appendLength(e.b, e.length), e.stream.ID(3)))
+	counters := appendLength(appendID(appendID(nil, e.first), maxDeleted), added)
+	if hasGroups || maxDeleted != (StreamID{}) || added != e.length {
+		e.code = typeStreamCounters
+		e.write(append(e.b, counters...))
+	} else {
+		e.code = typeStream
+		e.insertions = append(e.insertions, insertion{e.written, counters})
 	}
-	e.write(b)
 	e.openList()
 }
 

@@ -1,0 +1,220 @@
+package command
+
+import (
+	"encoding/hex"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/rdb"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+// describeProducers returns the values of the fields that XINFO STREAM has for producers.
+func (s *pagedKeyspace) describeProducers(key string) string {
+	info, _ := s.do("xinfo", "stream", key)
+	words := strings.Fields(info)
+	at := slices.Index(words, "idmp-duration")
+	if at < 0 {
+		return "none"
+	}
+	return fmt.Sprintf("%s s, %s each: %s producers, %s pairs, %s added, %s repeated",
+		words[at+1], words[at+3], words[at+5], words[at+7], words[at+9], words[at+11])
+}
+
+func (s *pagedKeyspace) expectProducers(key, want string) {
+	s.t.Helper()
+	if got := s.describeProducers(key); got != want {
+		s.t.Errorf("%s has %s, want %s", key, got, want)
+	}
+}
+
+func TestIdempotentAdd(t *testing.T) {
+	s := newPagedKeyspace(t, inMemory)
+	s.now = 1000
+	s.expectReplies(`
+		xadd s nomkstream idmp p a * f v → nil
+		xadd s idmp p * f v → ` + errStreamID + `
+		xadd s idmp p a 1-1 f v → ` + errPairNeedsID + `
+		xadd s idmpauto p 1-* f v → ` + errPairNeedsID + `
+		xadd s idmp p a idmpauto p * f v → ` + errPairRepeated + `
+		xadd s idmp p ` + strings.Repeat("a", maxGroupName+1) + ` * f v → ` + errPairName + `
+		xadd s idmp p a * f → ` + ArityError("xadd") + `
+		xadd s * f v → 1000-0`)
+	s.expectProducers("s", "none")
+	s.expectReplies(`
+		xadd s idmp p a * f v → 1000-1 (xadd)
+		xadd s maxlen 0 idmp p a * other fields → 1000-1 ()
+		xlen s → 2
+		xadd s idmp q a maxlen 0 * f v → 1000-2 (xadd xtrim)
+		xadd s nomkstream idmp q a * f v → 1000-2
+		xadd s idmpauto p * a 1 b 2 → 1000-3
+		xadd s idmpauto p * b 2 a 1 → 1000-3
+		xadd s idmpauto p * a 2 b 1 → 1000-4
+		xadd s idmpauto p * a1 b 2 x → 1000-5`)
+	s.expectProducers("s", "100 s, 100 each: 2 producers, 5 pairs, 5 added, 3 repeated")
+	for _, words := range [][]string{{"idmp", "", "a"}, {"idmp", "p", ""}, {"idmpauto", ""}} {
+		got, _ := s.do(slices.Concat([]string{"xadd", "s"}, words, []string{"*", "f", "v"})...)
+		if !strings.Contains(got, "requires a non-empty") {
+			t.Errorf("%q: got %s", words, got)
+		}
+	}
+}
+
+// The expected ID is from a dump of Redis 8.8.
+func TestDerivedMessageIDIsThatOfRedis(t *testing.T) {
+	id := rdb.DeriveMessageID([][]byte{[]byte("g"), []byte("3"), []byte("f"), []byte("2")})
+	if got := hex.EncodeToString(id); got != "02f4e5ef8482430c703962c72928e26b" {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestRetentionAndRecordedPairs(t *testing.T) {
+	s := newPagedKeyspace(t, inMemory)
+	s.now = 1000
+	s.expectReplies(`
+		xcfgset s idmp-maxsize 2 → ERR no such key
+		xidmprecord s p a 1-0 → ERR no such key
+		xadd s idmp p a * f v → 1000-0
+		xcfgset s → ERR At least one parameter must be specified
+		xcfgset s idmp-duration → ERR syntax error
+		xcfgset s idmp-duration 86401 → ERR IDMP-DURATION must be between 1 and 86400 seconds
+		xcfgset s idmp-duration 5 idmp-maxsize 0 → ERR IDMP-MAXSIZE must be between 1 and 10000 entries
+		xcfgset s idmp-maxsize 1 idmp-maxsize 1 → ERR IDMP-MAXSIZE specified multiple times
+		xcfgset s idmp-duration 100 → OK ()
+		xadd s idmp p a * f v → 1000-0
+		xcfgset s idmp-maxsize 2 → OK
+		xadd s idmp p a * f v → 1000-1
+		xidmprecord s p a 1000-1 → OK
+		xidmprecord s p a 1000-0 → ERR IID already exists for this producer with a different stream ID
+		xidmprecord s p b 1000-2 → ERR No such message in stream
+		xidmprecord s p b 1000-0 → OK
+		xadd s idmp p b * f v → 1000-0
+		xidmprecord s p b 1000-1 → OK
+		xadd s idmp p b * f v → 1000-1
+		ds xload s 3 idmp-retention 86401 1 → ERR invalid row of a stream: a name is too long, or an ID or number is invalid`)
+	s.expectProducers("s", "100 s, 2 each: 1 producers, 2 pairs, 4 added, 3 repeated")
+}
+
+// Neither the retention nor the removal of pairs depends on IDs, which can be far ahead of the clock.
+func TestPairsOfShortLivedProducersDisappear(t *testing.T) {
+	s := newPagedKeyspace(t, inMemory)
+	s.do("xadd", "s", "9000000000000000-0", "f", "v")
+	for i := range 40 {
+		s.do("xadd", "s", "idmp", fmt.Sprint("p", i), "a", "*", "f", "v")
+	}
+	s.now += 99_999
+	s.expectReplies("xadd s idmp p0 a * f v → 9000000000000000-1")
+	s.now++
+	for range 40 / expiredPairsPerAdd {
+		s.do("xadd", "s", "maxlen", "0", "*", "f", "v")
+	}
+	if items := s.listItems("s"); len(items) != 2 {
+		t.Errorf("more than the header and the counters are left: %q", items)
+	}
+}
+
+func TestProducersBelowTheirLevel(t *testing.T) {
+	newest, s := newPagedKeyspace(t, inMemory), newPagedKeyspace(t, inMemory)
+	newest.expectReplies("xadd s idmp p a * f v → 0-1")
+	newest.expectReplies("xadd plain * f v → 0-1")
+	s.level = kv.LevelDocuments
+	for _, key := range []string{"s", "plain"} {
+		payload, _ := newest.do("dump", key)
+		s.do("restore", key, "0", payload)
+	}
+	s.expectReplies(`
+		xadd s idmp p a * f v → ` + errStreamID + `
+		xadd s idmpauto p * f v → ` + errStreamID + `
+		xcfgset s idmp-duration 5 → OK
+		xidmprecord s p a 0-1 → OK
+		ds xload s 3 idmp-retention 5 5 4 idmp-pair p a 0-1 3 idmp-counters 1 1 1 skip → OK`)
+	if got, want := s.listItems("s"), s.listItems("plain"); !slices.Equal(got, want) {
+		t.Errorf("the stream has the items %q, want %q", got, want)
+	}
+}
+
+// producerModel is the reference for TestProducersModel. It forgets a pair at once when that expires.
+type producerModel struct {
+	retention rdb.Retention
+	pairs     map[string][]modelPair // by producer, the oldest first
+	entries   int
+}
+
+type modelPair struct {
+	message, id string
+	addedAt     int64
+}
+
+// find returns the entry of a pair, or "".
+func (m *producerModel) find(producer, message string, now int64) string {
+	m.pairs[producer] = slices.DeleteFunc(m.pairs[producer], func(p modelPair) bool { return now-p.addedAt >= 1000*m.retention.Seconds })
+	for _, p := range m.pairs[producer] {
+		if p.message == message {
+			return p.id
+		}
+	}
+	return ""
+}
+
+func (m *producerModel) add(producer string, p modelPair) {
+	all := append(m.pairs[producer], p)
+	m.pairs[producer] = all[max(0, len(all)-int(m.retention.Pairs)):]
+	m.entries++
+}
+
+// A message adds an entry unless the model has its pair, also with missing pages, and after DUMP and RESTORE.
+func TestProducersModel(t *testing.T) {
+	cfg := tree.Config{
+		PageBytes: 128, BufferBytes: 128, CheckpointBytes: 400, CheckpointChanges: 16, MaxRecordBytes: 4000, MaxDirtyNodes: 60,
+		Work: 1 << 16, CacheBytes: 20_000,
+	}
+	for seed := range uint64(4) {
+		s, rng := newPagedKeyspace(t, cfg), rand.New(rand.NewPCG(seed, 0))
+		m := producerModel{retention: rdb.DefaultRetention, pairs: map[string][]modelPair{}}
+		s.now, s.maxValue = 1, 1<<20
+		s.do("xgroup", "create", "s", "g", "0", "mkstream")
+		seen, repeats := map[string]bool{}, 0
+		for step := range 700 {
+			s.now += 250 * rng.Int64N(3)
+			switch n := rng.IntN(100); {
+			case n < 2:
+				r := rdb.Retention{Seconds: 3 + 10*rng.Int64N(2), Pairs: 2 + 3*rng.Int64N(2)}
+				s.expectReplies(fmt.Sprintf("xcfgset s idmp-duration %d idmp-maxsize %d → OK", r.Seconds, r.Pairs))
+				if r != m.retention {
+					m.retention, m.pairs = r, map[string][]modelPair{}
+				}
+			case n < 5:
+				payload, _ := s.do("dump", "s")
+				if got, _ := s.do("restore", "s", "0", payload, "replace"); got != "OK" {
+					t.Fatalf("seed %d, step %d: RESTORE replies %s", seed, step, got)
+				}
+			case n < 10:
+				s.do("xreadgroup", "group", "g", fmt.Sprint(n), "count", "2", "streams", "s", ">")
+			case n < 30:
+				s.dropCache(cfg)
+			default:
+				producer, message := "p"+strings.Repeat("\x00", rng.IntN(4)), strings.Repeat("\x00\x01", 1+rng.IntN(7))
+				got, _ := s.do("xadd", "s", "maxlen", "10", "idmp", producer, message, "*", "f", "v")
+				switch want := m.find(producer, message, s.now); {
+				case want == "" && !seen[got]:
+					m.add(producer, modelPair{message, got, s.now})
+				case want == got:
+					repeats++
+				default:
+					t.Fatalf("seed %d, step %d: %q of %q has the ID %s, want %q", seed, step, message, producer, got, want)
+				}
+				seen[got] = true
+			}
+		}
+		if info, _ := s.do("xinfo", "stream", "s"); !strings.Contains(info, fmt.Sprint("entries-added ", m.entries, " ")) {
+			t.Errorf("seed %d: the model has added %d entries: %s", seed, m.entries, info)
+		}
+		if repeats < 50 || s.lacked == 0 {
+			t.Errorf("seed %d: only %d repeats, and %d runs that lacked pages", seed, repeats, s.lacked)
+		}
+	}
+}

@@ -22,12 +22,18 @@
 //	["group",GROUP,LAST-DELIVERED-ID,ENTRIES-READ]
 //	["consumer",GROUP,CONSUMER,SEEN-TIME,ACTIVE-TIME]
 //	["pending",GROUP,ID,CONSUMER,DELIVERY-TIME,DELIVERY-COUNT]
+//	["idmp-retention",SECONDS,PAIRS]
+//	["idmp-pair",PRODUCER,MESSAGE,ID]
+//	["idmp-counters",ADDED,DUPLICATES]
+//
+// The rows of idempotent producers are optional. They come last, in this order, and the pairs by producer.
 //
 // # Streams in RDB
 //
 // A written stream keeps its groups, consumers and pending entries. A consumer's active-time becomes its
-// seen-time. A reader leaves out the idempotency records. Entries that XNACK has released go to the
-// consumer "", and can be claimed at once.
+// seen-time. Entries that XNACK has released belong to the consumer "", and can be claimed at once. Only a
+// stream with pairs of idempotent producers that have not expired needs the format of Redis 8.6. Redis ignores
+// the retention of any other stream.
 //
 // # Documents in RDB
 //
@@ -38,5 +44,5 @@
 //
 // For export --resp, a collection becomes DEL, commands that add its members, and PEXPIREAT. They are not a
 // transaction. Redis' commands cannot restore when a consumer was seen, or a pending entry that was deleted
-// from its stream.
+// from its stream. The retention of a stream needs Redis 8.6, and its pairs need XIDMPRECORD.
 package dump

@@ -46,7 +46,7 @@ func (p *Plan) listCaveats() []string {
 }
 
 // warnings describes the limitations that this source imposes.
-func (s *source) warnings(scans bool) []string {
+func (s *source) warnings(scans bool, store *storeFacts) []string {
 	found := []string{}
 	add := func(applies func(*node) bool, text string) {
 		if slices.ContainsFunc(s.nodes, applies) {
@@ -61,7 +61,7 @@ func (s *source) warnings(scans bool) []string {
 	add((*node).isReplica, "the source is a replica: the cutover must reach its primary, to confirm that no write is missing")
 	add(func(n *node) bool { return !scans && n.info["min_slaves_good_slaves"] != "" },
 		"the source counts dsctl toward min-replicas-to-write, unless you pass --scan")
-	if missing := s.listMissingCommands(); len(missing) > 0 {
+	if missing := s.listMissingCommands(store); len(missing) > 0 {
 		found = append(found, "the source's clients have used commands that the store lacks: "+strings.Join(missing, ", "))
 	}
 	return found
@@ -71,11 +71,11 @@ func (s *source) warnings(scans bool) []string {
 var replicationCommands = strings.Fields("psync sync replconf failover restore-asking cluster|syncslots")
 
 // listMissingCommands returns the commands that the source has run since its start, and that the store lacks.
-func (s *source) listMissingCommands() (names []string) {
+func (s *source) listMissingCommands(store *storeFacts) (names []string) {
 	for _, n := range s.nodes {
 		for field := range n.info {
 			name, isCommand := strings.CutPrefix(strings.ToLower(field), "cmdstat_")
-			lacked := spec.Named(name) == nil || spec.MissingReason(name) != ""
+			lacked := spec.Named(name) == nil || spec.MissingReason(name) != "" || store.lacksStreamCommand(name)
 			if isCommand && lacked && n.info.Stat(field, "calls") > 0 && !slices.Contains(replicationCommands, name) {
 				names = append(names, strings.ToUpper(strings.ReplaceAll(name, "|", " ")))
 			}

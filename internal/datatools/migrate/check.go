@@ -51,7 +51,7 @@ func (m *Migration) Check(ctx context.Context) (*Plan, error) {
 		Databases: map[int]int64{}, Types: map[string]int64{}, LeftOut: Groups{}, Problems: []string{},
 	}
 	m.chooseMethod(s, p)
-	p.Warnings = s.warnings(!m.replicates)
+	p.Warnings = s.warnings(!m.replicates, &m.store)
 	if _, err := m.findPrimary(ctx, s.nodes[0]); err != nil {
 		p.Warnings = append(p.Warnings, "the cutover will report a problem, because it cannot ask the primary: "+err.Error())
 	}
@@ -200,6 +200,11 @@ func (s *storeFacts) read(c *respclient.Conn) (err error) {
 	s.stringsOnly = strings.HasPrefix(replies[3].Text, "ERR unknown command")
 	s.fieldExpiry, s.stamps = !replies[4].HasCode("ERR"), !replies[5].IsError()
 	s.lacksDocuments = dump.LacksDocuments(replies[6])
+	producers, err := c.Ask(dump.ProducersProbe)
+	if err != nil {
+		return err
+	}
+	s.lacksProducers = dump.LacksProducers(producers)
 	s.databases, _, err = c.CountDatabases()
 	if err == nil && s.lacksDocuments {
 		return s.revealDocuments(c)

@@ -287,7 +287,12 @@ func (s *session) deleteMissing(store *target) error {
 // continues, because the key may be gone again by the cutover. It also names each list that can't be read.
 func (c *copier) warnOfOmissions(records []record) {
 	for i := range records {
-		if r := &records[i]; r.unstable {
+		if r := &records[i]; r.lacksPairs {
+			if _, warned := c.warned.LoadOrStore(r.String(), true); !warned {
+				c.cfg.Note(fmt.Sprintf("the stream %s is too large for DUMP, or the source refuses that, so it is copied without the IDs "+
+					"of its idempotent producers: let them receive all replies before they switch", r))
+			}
+		} else if r.unstable {
 			if _, warned := c.warned.LoadOrStore(r.String(), true); !warned {
 				c.cfg.Note(fmt.Sprintf("the list %s is too large to be read at once, and its elements keep moving: "+
 					"the copy waits for its producers and consumers to stop", r))

@@ -85,8 +85,8 @@
 // Verify compares values by their 64-bit hashes, and expiry times within a second. Of a stream it compares
 // the entries, the last ID, the groups, and the pending entries with their owners; delivery counts, idle
 // consumers and the counters behind a group's lag are copied but not compared, because Redis does not
-// replicate all of them. A key that differs is compared three more times, and reported as still changing if
-// the source keeps writing it.
+// replicate all of them. Nor is what a stream knows about idempotent producers, which expires by itself. A key
+// that differs is compared three more times, and reported as still changing if the source keeps writing it.
 //
 //test:norace
 package migrate

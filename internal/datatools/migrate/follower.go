@@ -291,6 +291,7 @@ func (f *follower) applyWrite(n *node, st *stream, words []string) error {
 	t := translator{db: st.db, receivedAt: st.history.ReceivedAt().Add(f.store.clockOffset).UnixMilli(), clockShift: n.clockShift}
 	t.rereadsDocuments = n.isValkey() && !f.store.lacksDocuments && !f.store.stringsOnly
 	t.emptiedRoot = n.emptiedRoot()
+	t.dropsProducers = f.store.lacksProducers
 	ops := t.translate(words)
 	if ops == nil {
 		keys, err := n.keysOf(words)

@@ -87,6 +87,7 @@ type translator struct {
 
 	rereadsDocuments bool // see node.isValkey
 	emptiedRoot      dump.EmptiedRoot
+	dropsProducers   bool // see storeFacts.lacksProducers
 }
 
 // translate returns the operations for a write command, which has at least one argument. It returns nil for a
@@ -99,10 +100,6 @@ func (t translator) translate(words []string) (ops []operation) {
 	switch count := respclient.ToInt(key); {
 	case name == "RESTORE-ASKING" && n >= 4, name == "RESTORE" && known:
 		return t.restore(words)
-	case name == "XNACK" || name == "XCFGSET" || name == "XIDMPRECORD": // the stream is read again
-		o = t.onKey(modifies, words...)
-		o.refusal = dependentReason
-		return []operation{o}
 	case !known || name == "GETEX" || name == "HGETEX": // Redis replicates their effects
 		return nil
 	case isDocumentCommand(name) && t.rereadsDocuments:
@@ -130,7 +127,7 @@ func (t translator) translate(words []string) (ops []operation) {
 		o.expiry = t.absolute(expiryOptions[name], words[2])
 		o.words = []string{"PEXPIREAT", key, formatTime(o.expiry)}
 	case name == "XADD" || name == "XTRIM":
-		convertTrimming(&o)
+		return t.convertStreamWrite(words)
 	default:
 		known = t.convertMove(&o)
 	}
@@ -248,13 +245,20 @@ func (t translator) setFields(o *operation) bool {
 	return ok
 }
 
-// convertTrimming converts XADD or XTRIM. With ACKED or DELREF, the threshold does not determine what Redis
+// convertStreamWrite converts XADD or XTRIM. With ACKED or DELREF, the threshold does not determine what Redis
 // has removed: that also depends on the bounds of its nodes.
-func convertTrimming(o *operation) {
-	var usesGroups bool
-	if o.words, usesGroups = dump.DropSpentOptions(o.words); usesGroups {
-		o.refusal = dependentReason
+func (t translator) convertStreamWrite(words []string) (ops []operation) {
+	commands, usesGroups := dump.ConvertLoggedStreamWrite(words)
+	if t.dropsProducers {
+		commands = commands[:1]
 	}
+	for _, words := range commands {
+		ops = append(ops, t.onKey(modifies, words...))
+	}
+	if usesGroups {
+		ops[0].refusal = dependentReason
+	}
+	return ops
 }
 
 func (t translator) restore(words []string) []operation {
@@ -327,6 +331,9 @@ func (s *storeFacts) refusalOf(o *operation) string {
 	restoresString := o.words[0] == "RESTORE" && len(o.words) > 3 && strings.HasPrefix(o.words[3], "\x00")
 	if s.stringsOnly && !restoresString && !slices.Contains(stringCommands, o.words[0]) {
 		return typeReason + "other than string"
+	}
+	if s.lacksStreamCommand(o.words[0]) {
+		return dependentReason // the stream is read again
 	}
 	if s.lacksDocuments && isDocumentCommand(o.words[0]) {
 		return hiddenDocumentReason

@@ -76,14 +76,31 @@ func TestTranslationOfTrimming(t *testing.T) {
 		"XADD k KEEPREF MAXLEN = 5 LIMIT 9 1-0 ACKED v": "[XADD k KEEPREF MAXLEN = 5 1-0 ACKED v] false",
 		"XADD k delref MINID = 5 LIMIT 9 6-0 LIMIT 1":   "[XADD k delref MINID = 5 6-0 LIMIT 1] true",
 		"XTRIM k MAXLEN = 5 LIMIT 9 ACKED":              "[XTRIM k MAXLEN = 5 ACKED] true",
-		"XADD k IDMP p i MAXLEN 5 1-0 IDMP v":           "[XADD k MAXLEN 5 1-0 IDMP v] false",
-		"XADD k IDMPAUTO p 1-0 f v":                     "[XADD k 1-0 f v] false",
-		"XNACK k g FAIL IDS 1 1-0":                      "[XNACK k g FAIL IDS 1 1-0] true",
+		"XADD k IDMP p i MAXLEN 5 1-0 IDMP v":           "[XADD k MAXLEN 5 1-0 IDMP v] false; [XIDMPRECORD k p i 1-0] false",
+		"XADD k IDMPAUTO p 1-0 f v":                     "[XADD k 1-0 f v] false; [XIDMPRECORD k p \x6e\x95\x72\x9e\xe7\x27\xf0\x81\x4a\xed\xff\xba\x55\x73\x00\x79 1-0] false",
+		"XNACK k g FAIL IDS 1 1-0":                      "[XNACK k g FAIL IDS 1 1-0] false",
 		"XTRIM k MINID 1 LIMIT":                         "[XTRIM k MINID 1 LIMIT] false",
 	} {
-		o := translator{}.translate(strings.Fields(command))[0]
-		if got := fmt.Sprint(o.words, o.refusal != ""); got != want {
+		var ops []string
+		for _, o := range (translator{}).translate(strings.Fields(command)) {
+			ops = append(ops, fmt.Sprint(o.words, o.refusal != ""))
+		}
+		if got := strings.Join(ops, "; "); got != want {
 			t.Errorf("%s: the words and the refusal are %s, want %s", command, got, want)
+		}
+	}
+}
+
+func TestTranslationForStoreWithoutProducers(t *testing.T) {
+	store := storeFacts{lacksProducers: true, databases: 1, maxKey: 10, maxValue: 100}
+	for command, want := range map[string]string{
+		"XADD k IDMP p i 1-0 f v":   "",
+		"XNACK k g FAIL IDS 1 1-0":  dependentReason,
+		"XCFGSET k IDMP-DURATION 5": dependentReason,
+	} {
+		ops := translator{dropsProducers: true}.translate(strings.Fields(command))
+		if len(ops) != 1 || store.refusalOf(&ops[0]) != want {
+			t.Errorf("%s: got %v, want one operation with the refusal %q", command, ops, want)
 		}
 	}
 }

@@ -66,7 +66,7 @@ func (f *follower) loadRecord(t translator, r *dump.Record, buffer *staging.Buff
 	if err != nil {
 		return err
 	}
-	return f.putCollection(t, k.key, r.Type, members, r.Expiry)
+	return f.putCollection(t, k.key, r.Type, f.store.selectMembers(r.Type, members), r.Expiry)
 }
 
 // refuse records that the source has a key that the store can't hold.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/rdb"
@@ -35,6 +36,10 @@ func hashRow(row rdb.Row) (digest, volatile uint64) {
 		return hash(row[:3]...), hash(row[1], row[2], row[5])
 	case rdb.RowConsumer:
 		return 0, hash(row[:3]...)
+	case rdb.RowRetention:
+		return 0, hash(row...)
+	case rdb.RowPair, rdb.RowCounters: // a pair comes with an entry, and expires by itself
+		return 0, 0
 	}
 	return hash(row...), 0
 }
@@ -54,7 +59,46 @@ func (n *node) decodeStream(r *record, payload respcodec.Reply) dump.Members {
 	return rows.Members
 }
 
-// streamReader reads a stream in slices. The slices are not of one moment, but they form a valid stream.
+// lacksStreamCommand reports whether the store's format level is too low for a command on streams.
+func (s *storeFacts) lacksStreamCommand(name string) bool {
+	return s.lacksProducers && spec.StreamsNeedLevel.Hides(spec.Named(strings.ToLower(name)))
+}
+
+// selectMembers returns the members of a collection that the store accepts.
+func (s *storeFacts) selectMembers(t kv.Type, members dump.Members) dump.Members {
+	if t == kv.TypeStream && s.lacksProducers && members != nil {
+		return dump.DropProducers(members)
+	}
+	return members
+}
+
+// readWithPairs reads a large stream of about size bytes. No command lists the pairs of its idempotent producers,
+// so a stream that has some is read from a snapshot, or else with DUMP unless that would block Redis for long.
+func (n *node) readWithPairs(r *record, size int64, slice int, visit func(*dump.Member) error) error {
+	info, err := n.doOne(r.db, "XINFO", "STREAM", r.key)
+	if err != nil {
+		return err
+	}
+	if info.Field("iids-tracked").N == 0 {
+		return n.readStream(r, slice, visit)
+	}
+	taken, err := n.doOne(r.db, "DS", "SNAPSHOT", "TAKE", r.key)
+	switch {
+	case err != nil:
+		return err
+	case len(taken.Items) > 0:
+		return n.readSnapshot(r, taken, visit)
+	case size > atomicListBytes:
+		return n.readStream(r, slice, visit)
+	}
+	payload, err := n.doOne(r.db, "DUMP", r.key)
+	if err != nil {
+		return err
+	}
+	return n.decodeStream(r, payload)(visit)
+}
+
+// streamReader reads a stream in slices, without its pairs. The slices are not of one moment, but they form a valid stream.
 type streamReader struct {
 	*node
 	record *record
@@ -73,6 +117,7 @@ func (n *node) readStream(r *record, slice int, visit func(*dump.Member) error) 
 	if s.last, err = rdb.ParseStreamID([]byte(last)); err != nil {
 		return err
 	}
+	r.lacksPairs = info.Field("iids-tracked").N > 0
 	entries := int64(0)
 	err = s.readRange([]string{"XRANGE", r.key}, []string{"COUNT"}, func(entry []respcodec.Reply) error {
 		words := []string{entry[0].Text}
@@ -95,6 +140,21 @@ func (n *node) readStream(r *record, slice int, visit func(*dump.Member) error) 
 	groups, err := s.ask("XINFO", "GROUPS", r.key)
 	for i := 0; i < len(groups.Items) && err == nil; i++ {
 		err = s.readGroup(groups.Items[i], added)
+	}
+	if err != nil {
+		return err
+	}
+	return s.emitProducers(info)
+}
+
+// emitProducers emits what the reply to XINFO STREAM says about idempotent producers, unless it is the default.
+func (s *streamReader) emitProducers(info respcodec.Reply) (err error) {
+	retention := rdb.Retention{Seconds: info.Field("idmp-duration").N, Pairs: info.Field("idmp-maxsize").N}
+	if retention.Valid() && retention != rdb.DefaultRetention {
+		err = s.visit(&dump.Member{Row: rdb.Row{}.Reset(rdb.RowRetention).AppendNumbers(retention.Seconds, retention.Pairs)})
+	}
+	if added := info.Field("iids-added").N; added > 0 && err == nil {
+		err = s.visit(&dump.Member{Row: rdb.Row{}.Reset(rdb.RowCounters).AppendNumbers(added, info.Field("iids-duplicates").N)})
 	}
 	return err
 }

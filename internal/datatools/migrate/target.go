@@ -346,6 +346,7 @@ func (t *target) stage(r *record) (*staging.Load, error) {
 // storeFacts are the limits of the store, and its state before the copy.
 type storeFacts struct {
 	lacksDocuments bool // it refuses the JSON commands
+	lacksProducers bool // it refuses XCFGSET, XIDMPRECORD and XNACK
 
 	databases   int
 	maxKey      int   // bytes

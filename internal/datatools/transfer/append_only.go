@@ -103,41 +103,23 @@ func (r *replay) dropOmitted(commands [][]string) (kept [][]string) {
 	return kept
 }
 
-// runBatch runs commands, and replaces those that the store lacks.
+// runBatch runs commands as a pipeline.
 func (r *replay) runBatch(c *respclient.Conn, batch [][]string) error {
-	var ready [][]string
+	var sent [][]string
 	for _, words := range batch {
-		switch strings.ToUpper(words[0]) {
-		case "XCFGSET", "XIDMPRECORD": // the records of idempotent producers are left out, as from a dump
-		case "XNACK":
-			err := r.runPipeline(c, ready)
-			if err != nil {
-				return err
-			}
-			ready, err = translateRelease(c, words)
-			if err != nil {
-				return fmt.Errorf("%s can't be replayed: %w", nameCommand(words), err)
-			}
-		default:
-			ready = append(ready, words)
-		}
-	}
-	return r.runPipeline(c, ready)
-}
-
-func (r *replay) runPipeline(c *respclient.Conn, batch [][]string) error {
-	var commands respclient.Pipeline
-	for _, words := range batch {
-		if name := strings.ToUpper(words[0]); readsClock(name, words[1:]) {
+		switch name := strings.ToUpper(words[0]); {
+		case readsClock(name, words[1:]):
 			return fmt.Errorf("%s can't be replayed, because its effect depends on the time", nameCommand(words))
-		} else if name == "XADD" || name == "XTRIM" {
-			words, _ = dump.DropSpentOptions(words)
+		case name == "XADD" || name == "XTRIM":
+			converted, _ := dump.ConvertLoggedStreamWrite(words)
+			sent = append(sent, converted...)
+		default:
+			sent = append(sent, r.deletions.translate(words, r.Note))
 		}
-		commands.Add(r.deletions.translate(words, r.Note)...)
 	}
-	replies, err := c.Do(&commands)
+	replies, err := c.Do(new(respclient.Pipeline).AddAll(sent))
 	if i := slices.IndexFunc(replies, respcodec.Reply.IsError); i >= 0 {
-		return fmt.Errorf("the store refuses %s: %w", nameCommand(batch[i]), replies[i].Err())
+		return fmt.Errorf("the store refuses %s: %w", nameCommand(sent[i]), replies[i].Err())
 	}
 	r.commands += int64(len(batch))
 	r.Progress(r.commands, 0)

@@ -88,7 +88,9 @@ func spoolSource(ctx context.Context, from Source, dir string, o Options) (*spoo
 	hasDocuments := false
 	_, err = in.verify(ctx, func(r *dump.Record) (err error) {
 		hasDocuments = hasDocuments || r.Type == kv.TypeJSON
-		if r.Type != kv.TypeString && r.Type != kv.TypeStream {
+		if r.Type == kv.TypeStream {
+			r.Members = dump.DropExpiredPairs(r.Members, in.now())
+		} else if r.Type != kv.TypeString {
 			if r, err = withLength(*r, buffer); err != nil {
 				return err
 			} else if r.Len == 0 {
@@ -101,8 +103,13 @@ func spoolSource(ctx context.Context, from Source, dir string, o Options) (*spoo
 		s.close()
 		return nil, fmt.Errorf("%w. Nothing was written", err)
 	}
-	if s.libraries = in.libraries; s.neededVersion() > rdb.Redis70 {
+	s.libraries = in.libraries
+	switch s.neededVersion() {
+	case rdb.Redis74:
 		o.Note("the dump has hash fields that expire, so it needs Redis 7.4 or later")
+	case rdb.Redis86:
+		o.Note("the dump has the IDs of idempotent producers, so it needs Redis 8.6 or later. " +
+			"An export leaves them out once their IDMP-DURATION has passed")
 	}
 	if hasDocuments {
 		o.Note("the dump has JSON documents, so it needs Redis 8, or a server with a JSON module")

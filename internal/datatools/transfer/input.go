@@ -26,6 +26,7 @@ type input struct {
 	verified    bool
 
 	skipsDocuments bool // the store lacks JSON, and the options permit that
+	dropsProducers bool // the store has no idempotent producers
 }
 
 // now returns the time in Unix milliseconds.
@@ -55,6 +56,8 @@ func (in *input) forEachRecord(ctx context.Context, visit func(*dump.Record) err
 			r.Len, r.Members = -1, in.dropExpiredFields(r.Key, r.Members)
 		} else if r.Type == kv.TypeJSON {
 			r.Members = dump.CanonicalizeDocument(r.Key, r.Members)
+		} else if r.Type == kv.TypeStream && in.dropsProducers {
+			r.Members = dump.DropProducers(r.Members)
 		}
 		return visit(r)
 	})

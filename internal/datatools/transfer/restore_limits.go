@@ -40,6 +40,11 @@ func (r *restoration) checkLimits(ctx context.Context, c *respclient.Conn) error
 		if err := r.checkCreation(c); err != nil {
 			return err
 		}
+		probed, err := c.Ask(dump.ProducersProbe)
+		if err != nil {
+			return err
+		}
+		r.in.dropsProducers = dump.LacksProducers(probed)
 	}
 	if has.largestDocument.bytes > 0 {
 		if err := r.checkDocuments(c, has.largestDocument.key); err != nil {

@@ -48,7 +48,7 @@ func TestReleasedEntriesSurviveImportAndBackup(t *testing.T) {
 		return err
 	}
 	require.ErrorContains(t, replay(buildReleasedDump(3, 2)), `the pending entries of the group "g" differ`)
-	require.ErrorContains(t, replay(encodeLog("XNACK s g FAIL IDS 2 1-0")), "unknown form")
+	require.ErrorContains(t, replay(buildReleasedDump(3, 1)+encodeLog("XNACK s g FAIL IDS 2 1-0")), "doesn't match numids")
 	require.NoError(t, replay(buildReleasedDump(3, 1)+encodeLog(`XCFGSET s IDMP-DURATION 5; XADD s IDMP p i 4-0 f v;
 		XADD s IDMPAUTO p 5-0 f v; XIDMPRECORD s p i 4-0; XADD s 6-0 f v; XADD s 7-0 f v; XADD s 8-0 f v;
 		XCLAIM s g c 0 4-0 5-0 6-0 RETRYCOUNT 5 FORCE JUSTID; XDEL s 6-0; XNACK s g SILENT IDS 1 4; XNACK s g FATAL IDS 1 5-0;

@@ -16,6 +16,7 @@
 //   - kill -9 of all processes while only group rows hold acknowledged transactions: TestStoreKilledWithGroupRows
 //   - the leader of three routers is killed, frozen, or partitioned from the followers or the servers:
 //     TestLeaderKilled, TestLeaderFrozen, TestLeaderCutOff, TestLeaderWithoutServers
+//   - the leader is killed while producers resend XADD with IDMP: TestResentMessagesAreAddedOnce
 //   - the router or the leader is killed after FUNCTION LOAD, SCRIPT LOAD and SWAPDB:
 //     TestCodeAndSwapsOutliveTheRouter
 //   - kills, a wiped server and a failover during edits of JSON documents and long strings, which then pass

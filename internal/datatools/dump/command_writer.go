@@ -25,15 +25,18 @@ func (c *commandWriter) Write(r *Record) error {
 		c.db = r.DB
 		c.writeCommand("SELECT", strconv.Itoa(r.DB))
 	}
-	if r.Type == kv.TypeString {
+	if r.Type == kv.TypeString && r.Size <= maxExportedSet {
 		return WriteSet(c.w, r)
 	}
 	key := string(r.Key)
 	c.writeCommand("DEL", key)
 	var err error
-	if r.Type == kv.TypeStream {
+	switch r.Type {
+	case kv.TypeString:
+		err = c.writeParts(key, r)
+	case kv.TypeStream:
 		err = c.writeStream(key, r.Members)
-	} else {
+	default:
 		err = SplitIntoCommands(r.Type, key, r.Members, exportLimit, func(words []string, _ int) error {
 			c.writeCommand(words...)
 			return c.stickyError()
@@ -45,6 +48,19 @@ func (c *commandWriter) Write(r *Record) error {
 	return err
 }
 
+// writeParts writes the commands of SplitString, without a copy of each part.
+func (c *commandWriter) writeParts(key string, r *Record) error {
+	var head []byte
+	return SplitIntoParts(r.Value, r.Size, exportLimit.Bytes, func(offset int64, part []byte) error {
+		head = respcodec.AppendBulks(respcodec.AppendHeader(head[:0], '*', 4), "SETRANGE", key, strconv.FormatInt(offset, 10))
+		head = respcodec.AppendHeader(head, '$', int64(len(part)))
+		_, _ = c.w.Write(head)
+		_, _ = c.w.Write(part)
+		_, err := c.w.WriteString("\r\n")
+		return err
+	})
+}
+
 func (c *commandWriter) WriteLibrary(source []byte) error {
 	c.writeCommand("FUNCTION", "LOAD", "REPLACE", string(source))
 	return c.stickyError()
@@ -54,6 +70,10 @@ func (c *commandWriter) stickyError() error {
 	_, err := c.w.Write(nil)
 	return err
 }
+
+// maxExportedSet is the length in bytes up to which a string is written as one SET. It is the default --max-value of a
+// router with 128 MiB of memory.
+const maxExportedSet = 4 << 20
 
 var exportLimit = Limit{Members: 1000, Bytes: 64 << 10}
 

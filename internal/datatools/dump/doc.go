@@ -1,7 +1,8 @@
 // Package dump reads and writes backup files, in Redis' RDB format or as JSON Lines.
 //
-// A collection is streamed, one member at a time. A string is streamed in RDB, and held in memory in JSON
-// Lines. Package rdb has the codec of RDB, which DUMP and RESTORE use too.
+// A collection is streamed, one member at a time. A string is streamed in RDB. In JSON Lines, up to 64 MiB of
+// it are held in memory: a longer one is written as value64, and read through a temporary file. Package rdb has
+// the codec of RDB, which DUMP and RESTORE use too.
 //
 // A JSON document is a collection with one member, its text, which is held in memory. A paged string is a
 // plain string. A new type needs a row in commandsByType, and its encoding in each format.
@@ -45,4 +46,5 @@
 // For export --resp, a collection becomes DEL, commands that add its members, and PEXPIREAT. They are not a
 // transaction. Redis' commands cannot restore when a consumer was seen, or a pending entry that was deleted
 // from its stream. The retention of a stream needs Redis 8.6, and its pairs need XIDMPRECORD.
+// A string of more than 4 MiB is written in the same way, with SETRANGE (parts.go).
 package dump

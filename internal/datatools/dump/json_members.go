@@ -195,5 +195,9 @@ func (j *jsonReader) readText(s *jsonScanner, buf []byte) ([]byte, error) {
 	for _, part := range j.value.parts {
 		buf = append(buf, part...)
 	}
+	if j.value.overflow.size() > 0 {
+		rest, err := io.ReadAll(j.value.overflow.reader())
+		return append(buf, rest...), err
+	}
 	return buf, nil
 }

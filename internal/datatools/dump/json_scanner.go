@@ -95,7 +95,7 @@ func (s *jsonScanner) readString(to *chunks) error {
 		case err != nil:
 			return err
 		case c == '"':
-			return nil
+			return to.overflow.err
 		case c == utf8.RuneError && size == 1:
 			return errNotUTF8
 		case c < ' ':
@@ -152,15 +152,18 @@ func (s *jsonScanner) readHex() (rune, error) {
 }
 
 // chunks is a byte buffer that grows without copying its contents, and keeps its memory when it is reset.
+// What exceeds maxHeldBytes goes to a temporary file.
 type chunks struct {
-	parts [][]byte // all but the last hold chunkBytes
-	size  int64
+	parts    [][]byte // all but the last hold chunkBytes
+	overflow spill
+	size     int64
 }
 
 const chunkBytes = 64 << 10
 
 func (c *chunks) reset() {
 	c.parts, c.size = c.parts[:0], 0
+	c.overflow.reset()
 	c.addPart()
 }
 
@@ -175,6 +178,10 @@ func (c *chunks) addPart() {
 
 func (c *chunks) append(p []byte) {
 	c.size += int64(len(p))
+	if c.size > maxHeldBytes {
+		_, _ = c.overflow.Write(p) // the error is sticky
+		return
+	}
 	for {
 		last := &c.parts[len(c.parts)-1]
 		n := min(len(p), chunkBytes-len(*last))
@@ -191,6 +198,9 @@ func (c *chunks) reader() io.Reader {
 	parts := make([]io.Reader, len(c.parts))
 	for i, p := range c.parts {
 		parts[i] = bytes.NewReader(p)
+	}
+	if c.overflow.size() > 0 {
+		parts = append(parts, c.overflow.reader())
 	}
 	return io.MultiReader(parts...)
 }

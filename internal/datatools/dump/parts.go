@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"io"
 	"strconv"
+
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // SplitIntoParts reads size bytes, and visits them in ascending parts of at most partBytes. It leaves out the zeros
@@ -50,4 +52,12 @@ func SplitString(key string, value io.Reader, size int64, limit Limit, send func
 		length += growth
 		return send([]string{"SETRANGE", key, strconv.FormatInt(offset, 10), string(part)}, int(growth))
 	})
+}
+
+// SplitValue calls SplitString or SplitIntoCommands for a record.
+func SplitValue(r *Record, limit Limit, send func(words []string, members int) error) error {
+	if r.Type == kv.TypeString {
+		return SplitString(string(r.Key), r.Value, r.Size, limit, send)
+	}
+	return SplitIntoCommands(r.Type, string(r.Key), r.Members, limit, send)
 }

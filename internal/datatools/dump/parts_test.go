@@ -1,10 +1,15 @@
 package dump
 
 import (
+	"bufio"
+	"bytes"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/zeebo/xxh3"
 
 	"github.com/distributedstorage/ds/internal/test/require"
 )
@@ -31,4 +36,27 @@ func TestSplitString(t *testing.T) {
 func TestSplitIntoPartsOfShortInput(t *testing.T) {
 	err := SplitIntoParts(strings.NewReader("abcde"), 8, 4, func(int64, []byte) error { return nil })
 	require.Equal(t, err, io.ErrUnexpectedEOF)
+}
+
+//test:large
+func TestLongStringInJSONLines(t *testing.T) {
+	const size = maxHeldBytes + 1
+	openValue := func() io.Reader { return io.LimitReader(rand.NewChaCha8([32]byte{}), size) }
+	digest := func(value io.Reader) uint64 {
+		hash := xxh3.New()
+		require.Success(t)(io.Copy(hash, value))
+		return hash.Sum64()
+	}
+	var file bytes.Buffer
+	w := NewJSON(&file)
+	require.NoError(t, w.Write(&Record{Key: []byte("long"), Expiry: 4102444800000, Size: size, Value: openValue()}))
+	require.NoError(t, w.Close())
+	require.Equal(t, cap(w.(*jsonWriter).value), 0)
+
+	from := newJSONReader(bufio.NewReader(&file))
+	r, err := from.Next()
+	require.NoError(t, err)
+	require.Equal(t, r.Expiry, 4102444800000)
+	require.Equal(t, digest(r.Value), digest(openValue()))
+	require.Equal(t, len(from.value.parts) <= maxHeldBytes/chunkBytes, true)
 }

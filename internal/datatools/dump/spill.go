@@ -1,6 +1,8 @@
 package dump
 
 import (
+	"bufio"
+	"bytes"
 	"io"
 
 	"github.com/distributedstorage/ds/internal/datatools/scratch"
@@ -60,6 +62,15 @@ func (s *spill) readAt(p []byte, offset int64) {
 	} else if s.err == nil {
 		_, s.err = s.file.ReadAt(p, offset)
 	}
+}
+
+// reader returns the contents. It is valid until the next Write or reset.
+func (s *spill) reader() io.Reader {
+	tail := bytes.NewReader(s.tail)
+	if s.file == nil {
+		return tail
+	}
+	return io.MultiReader(bufio.NewReaderSize(io.NewSectionReader(s.file, 0, s.inFile), bufferBytes), tail)
 }
 
 // MoveTo implements rdb.Spill.

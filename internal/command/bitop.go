@@ -50,7 +50,7 @@ func bitOp(rs []*Record, as []Args, e *Env) Reply {
 		if !r.isString() {
 			return wrongType.withLookups(lookups)
 		}
-		longest, anyPaged = max(longest, r.stringLength(e)), anyPaged || r.Type == kv.TypePagedString
+		longest, anyPaged = max(longest, r.StringLength(e)), anyPaged || r.Type == kv.TypePagedString
 	}
 	buffers := 0
 	if anyPaged { // the transaction has reserved memory only for the records

@@ -44,6 +44,12 @@ func (r *Record) ReadString(e *Env) []byte {
 	return p.copyRange(0, p.len())
 }
 
+// ReadStringAt fills b with the bytes of a flat or paged string from an offset on. Those past the end are zero.
+func (r *Record) ReadStringAt(b []byte, offset int, e *Env) {
+	s := r.openString(e)
+	s.ReadAt(b, offset)
+}
+
 // readWhole is ReadString for a command that has no open collection.
 func (r *Record) readWhole(e *Env) []byte {
 	if r.Type == kv.TypePagedString {
@@ -60,8 +66,8 @@ func (r *Record) replyString(e *Env) Reply {
 	return r.replyValue()
 }
 
-// stringLength returns the length of the string. The head of a flat one suffices.
-func (r *Record) stringLength(e *Env) int {
+// StringLength returns the length of the string. The head of a flat one suffices.
+func (r *Record) StringLength(e *Env) int {
 	if r.Type != kv.TypePagedString {
 		return r.Length
 	}

@@ -145,7 +145,7 @@ func getEX(r *Record, a *Args, e *Env) Reply {
 	return reply
 }
 
-func strlen(r *Record, _ *Args, e *Env) Reply { return r.replyInt(int64(r.stringLength(e))) }
+func strlen(r *Record, _ *Args, e *Env) Reply { return r.replyInt(int64(r.StringLength(e))) }
 
 func appendValue(r *Record, a *Args, e *Env) Reply {
 	s := r.openString(e)
@@ -194,7 +194,7 @@ func setRangeEnd(a *Args) int64 {
 // setRange fills the gap with zeros if the offset lies beyond the end of the value.
 func setRange(r *Record, a *Args, e *Env) Reply {
 	if len(a.Value) == 0 {
-		return intReply(int64(r.stringLength(e)))
+		return intReply(int64(r.StringLength(e)))
 	}
 	end := setRangeEnd(a)
 	if a.N > maxRedisString || end > maxRedisString {

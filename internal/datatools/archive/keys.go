@@ -116,11 +116,16 @@ func (p *Point) checkIntact(r *record) error {
 	if err != nil {
 		return err
 	}
-	return p.readTree(r.DB, r.Key, func() {
-		if p.trees.CloseAll(); p.trees.CountLostPages(value) > 0 {
-			tree.Abort()
-		}
-	})
+	return p.readTree(r.DB, r.Key, func() { p.requireAllPages(value) })
+}
+
+// requireAllPages aborts readTree if a collection lacks a page.
+func (p *Point) requireAllPages(value []byte) {
+	p.trees.CloseAll()
+	lost := p.trees.CountLostPages(value)
+	if lost > 0 {
+		tree.Abort()
+	}
 }
 
 func (p *Point) describeDamage(stored kv.DB, key []byte, cause string) DamagedKey {
@@ -157,8 +162,9 @@ func (p *Point) openCollection(r *record, key *dump.Record, env command.Env) err
 		p.trees.CloseAll()
 		env.Trees = p.trees
 		if key.Type == kv.TypeString {
-			text := collection.ReadString(&env)
-			key.Size, key.Value = int64(len(text)), bytes.NewReader(text)
+			p.requireAllPages(value)
+			key.Size = int64(collection.StringLength(&env))
+			key.Value = &stringReader{point: p, db: db, key: key.Key, record: &collection, size: key.Size}
 			return
 		}
 		members := collection.ListMembers(key, &env)

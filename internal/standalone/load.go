@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"runtime/debug"
 	"slices"
@@ -44,7 +45,7 @@ func loadPrivately(ctx context.Context, real config.Standalone, from volume.Sour
 	if real.Limit.Bytes > 0 {
 		policy = real.Limit.Policy
 	}
-	found := newSurvey(policy, wall().UnixMilli())
+	found := newSurvey(policy, wall().UnixMilli(), math.MaxInt64)
 	if err := found.readSource(ctx, from); err != nil {
 		return cmp.Or(loadKeys(ctx, real, from, dir, wall, nil, log), err) // which describes the damage better
 	}

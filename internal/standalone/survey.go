@@ -39,6 +39,8 @@ type survey struct {
 	policy wire.Policy
 	now    int64 // Unix milliseconds; a key of a dump that expires earlier takes no memory
 	db     int
+	// splitAbove is the length in bytes above which a string is loaded in parts.
+	splitAbove int64
 
 	sample              map[keyID]int64 // the memory of one existing key in weight
 	weight              uint64          // a power of two
@@ -65,8 +67,8 @@ func (k keyID) pinnedBit() (index uint64, mask byte) {
 	return n / 8, 1 << (n % 8)
 }
 
-func newSurvey(policy wire.Policy, now int64) *survey {
-	return &survey{policy: policy, now: now, weight: 1, sample: map[keyID]int64{}, undecided: map[keyID]struct{}{}}
+func newSurvey(policy wire.Policy, now, splitAbove int64) *survey {
+	return &survey{policy: policy, now: now, splitAbove: splitAbove, weight: 1, sample: map[keyID]int64{}, undecided: map[keyID]struct{}{}}
 }
 
 // readSource adds all files of a source.
@@ -100,7 +102,7 @@ func (s *survey) readAppendOnly(file *os.File) error {
 		err = s.readDump(io.NewSectionReader(file, 0, dumpBytes))
 	}
 	s.db = 0
-	in := aof.NewReader(io.NewSectionReader(file, dumpBytes, math.MaxInt64-dumpBytes))
+	in := aof.NewSplittingReader(io.NewSectionReader(file, dumpBytes, math.MaxInt64-dumpBytes), s.splitAbove)
 	for err == nil {
 		var commands [][]string
 		commands, err = in.Next()
@@ -130,9 +132,12 @@ func (s *survey) addRecord(r *dump.Record) (err error) {
 	}
 	key, id := string(r.Key), keyID{r.DB, xxh3.Hash(r.Key)}
 	var collectionBytes int64
-	if r.Type == kv.TypeString {
+	switch {
+	case r.Type == kv.TypeString && r.Size > s.splitAbove:
+		collectionBytes, err = staging.MeasureString(r.Value, r.Size)
+	case r.Type == kv.TypeString:
 		s.addValue(key, r.Size)
-	} else {
+	default:
 		err = r.Members(func(m *dump.Member) error {
 			s.addValue(key, m.Size())
 			collectionBytes += min(staging.StoredBytes(r.Type, m), 4<<10) // a longer member is one page

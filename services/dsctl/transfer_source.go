@@ -73,6 +73,8 @@ func (f *sourceFlags) options(bar *phasedProgress) transfer.Options {
 		Verifying: func(read int64) { bar.showPhase("keys verified", read, 0) },
 		Loading:   func(done, all int64) { bar.showPhase("members", done, all) },
 		Progress:  func(done, all int64) { bar.showPhase("keys", done, all) },
+
+		LoadingString: func(done, all int64) { bar.showPhase("bytes", done, all) },
 	}
 }
 

@@ -29,19 +29,47 @@ func MeasureDump(file io.Reader) (int64, rdb.Origin, error) {
 var ErrTruncated = errors.New("it ends with an incomplete command or transaction")
 
 // Reader reads the commands that follow the dump.
-type Reader struct{ in *respcodec.Reader }
+type Reader struct {
+	in *respcodec.Reader
+
+	file     *io.SectionReader // nil unless it splits commands
+	maxValue int64
+	skipped  []skippedValue // of the last call of readTransaction
+	pending  []step
+}
 
 // NewReader returns a Reader of commands.
-func NewReader(commands io.Reader) *Reader { return &Reader{respcodec.NewReader(commands)} }
+func NewReader(commands io.Reader) *Reader { return &Reader{in: respcodec.NewReader(commands)} }
 
-// Next returns one command, or those of a whole transaction without MULTI and EXEC. At the end it returns
-// io.EOF or ErrTruncated.
+// NewSplittingReader returns a Reader that splits the commands that write more than maxValue bytes to a string.
+func NewSplittingReader(commands *io.SectionReader, maxValue int64) *Reader {
+	return &Reader{file: commands, in: respcodec.NewReader(commands), maxValue: maxValue}
+}
+
+// Next returns one command, or those of a whole transaction without MULTI and EXEC. If one of them is split, they are
+// returned one by one. At the end it returns io.EOF or ErrTruncated.
 func (r *Reader) Next() (commands [][]string, err error) {
+	if len(r.pending) == 0 {
+		commands, err = r.readTransaction()
+		if err != nil || len(r.skipped) == 0 {
+			return commands, err
+		}
+		r.pending, err = r.planSteps(commands)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return r.takeStep()
+}
+
+// readTransaction reads a command or a transaction.
+func (r *Reader) readTransaction() (commands [][]string, err error) {
+	r.skipped = nil
 	for inTransaction := false; ; {
 		if _, err := r.in.Peek(1); err == io.EOF && !inTransaction {
 			return nil, err
 		}
-		switch words, err := r.readCommand(); {
+		switch words, err := r.readCommand(len(commands)); {
 		case err == io.EOF:
 			return nil, ErrTruncated
 		case err != nil:
@@ -59,8 +87,8 @@ func (r *Reader) Next() (commands [][]string, err error) {
 	}
 }
 
-// readCommand returns nil for an annotation, such as a timestamp.
-func (r *Reader) readCommand() (words []string, err error) {
+// readCommand reads the command at an index of its transaction. It returns nil for an annotation, such as a timestamp.
+func (r *Reader) readCommand(index int) (words []string, err error) {
 	if first, _ := r.in.Peek(1); string(first) == "#" {
 		_, err = r.in.ReadSlice('\n')
 		return nil, err
@@ -71,16 +99,20 @@ func (r *Reader) readCommand() (words []string, err error) {
 	}
 	for ; err == nil && count > 0; count-- {
 		var word string
-		word, err = r.readWord()
+		word, err = r.readWord(index, words)
 		words = append(words, word)
 	}
 	return words, err
 }
 
-func (r *Reader) readWord() (string, error) {
+// readWord reads the word that follows some others. It skips the value of a long string, and returns "" for it.
+func (r *Reader) readWord(command int, before []string) (string, error) {
 	size, err := r.readLength('$')
 	if err != nil {
 		return "", err
+	}
+	if r.isLongString(before, size) {
+		return "", r.skipValue(command, len(before), size)
 	}
 	return r.in.ReadBody(size)
 }

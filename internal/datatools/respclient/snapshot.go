@@ -22,23 +22,26 @@ type Snapshot struct {
 	dump.Record    // without Members
 	id             string
 	wordsPerMember int64
-	items          int64  // that the store sends: the members, or the pieces of a document
+	items          int64  // that the store sends: the members, or the pieces of a document or a string
 	text           []byte // the pieces so far
 }
 
 // ParseSnapshot parses the reply to DS SNAPSHOT TAKE.
 func ParseSnapshot(db int, key string, taken respcodec.Reply) (*Snapshot, error) {
-	fields := taken.Items // ID, type, length, expiry
+	fields := taken.Items // ID, type, length, expiry, and the bytes of a string
 	if len(fields) < 4 {
 		return nil, cmp.Or(taken.Err(), respcodec.ErrProtocol)
 	}
 	name, fieldsExpire := strings.CutSuffix(fields[1].Text, "-with-expiry")
-	t, known := dump.ParseType(name)
+	t, known := dump.ParseType(strings.TrimPrefix(name, "paged-"))
 	if !known {
 		return nil, fmt.Errorf("%q has the type %.40q, which is newer than this dsctl", key, fields[1].Text)
 	}
 	r := dump.Record{DB: db, Key: []byte(key), Type: t, FieldsExpire: fieldsExpire, Len: fields[2].N, Expiry: max(0, fields[3].N)}
 	s := &Snapshot{Record: r, id: strconv.FormatInt(fields[0].N, 10), wordsPerMember: int64(dump.CommandsOf(t).WordsPerMember), items: r.Len}
+	if t == kv.TypeString {
+		s.Size = fields[len(fields)-1].N
+	}
 	if fieldsExpire {
 		s.wordsPerMember++
 	}
@@ -82,7 +85,7 @@ func (c *Conn) ReadSnapshots(all []*Snapshot, between func() error, use func(i i
 			members.Reader = in
 			last := positions[i] >= s.items
 			slice := func(visit func(*dump.Member) error) error { return members.readSlice(s, n, visit) }
-			if dump.ShapeOf(s.Type) == dump.Whole {
+			if s.Type == kv.TypeJSON {
 				slice = s.joinPieces(slice, last)
 			}
 			return use(i, slice, last)
@@ -138,7 +141,7 @@ func (in *memberReader) readMember(s *Snapshot) (err error) {
 	if *m = (dump.Member{Name: m.Name[:0], Value: m.Value[:0], Row: m.Row[:0]}); s.Type == kv.TypeStream {
 		return in.readRow(m)
 	}
-	if m.Name, err = in.readWord(m.Name); err == nil && s.Type == kv.TypeHash {
+	if m.Name, err = in.readWord(m.Name); err == nil && (s.Type == kv.TypeHash || s.Type == kv.TypeString) {
 		m.Value, err = in.readWord(m.Value)
 	}
 	if err != nil || s.Type != kv.TypeSortedSet && !s.FieldsExpire {

@@ -7,4 +7,6 @@
 // A batch is never repeated, because that would double the elements of a list: after a failure the load
 // starts again. Every reply is compared with the expected count, which reveals a late batch of an earlier
 // attempt, and the eviction or expiry of the temporary key.
+//
+// A string that is too long for one argument is loaded in the same way, with SETRANGE.
 package staging

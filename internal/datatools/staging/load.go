@@ -1,8 +1,10 @@
 package staging
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"time"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/tree"
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
 
@@ -43,10 +46,24 @@ func StoredBytes(t kv.Type, m *dump.Member) int64 {
 	return m.Size() + 6
 }
 
+// MeasureString estimates how much a string that is loaded in parts adds to the size that maxmemory limits. The store
+// leaves out the pieces that are zero.
+func MeasureString(value io.Reader, size int64) (stored int64, err error) {
+	const pieceOverhead = 8
+	trees := tree.DefaultConfig()
+	pieceBytes := int64(trees.PieceBytes())
+	buffered := bufio.NewReaderSize(io.LimitReader(value, size), 256<<10)
+	err = dump.SplitIntoParts(buffered, size, pieceBytes, func(int64, []byte) error {
+		stored += pieceBytes + pieceOverhead
+		return nil
+	})
+	return stored, err
+}
+
 // Exec sends commands to the key's database as a pipeline. Any error reply is an error.
 type Exec func(commands ...[]string) ([]respcodec.Reply, error)
 
-// Load is one attempt to load a collection.
+// Load is one attempt to load a collection or a long string.
 type Load struct {
 	// Name is the name of the temporary key.
 	Name    string
@@ -69,14 +86,17 @@ func NewLoad(exec Exec, key string, t kv.Type) *Load {
 // length of such a hash is unpredictable, so the marker shows that it is still the same key.
 const markerField = Prefix + "\x00marker"
 
-// Add runs a command of dump.SplitIntoCommands on the temporary key. No member of a hash or a set may be
+// Add runs a command of dump.SplitValue on the temporary key. No member of a hash or a set may be
 // added twice.
 func (l *Load) Add(words []string, members int) error {
 	if words[dump.CommandsOf(l.kind).KeyIndex()] = l.Name; words[0] == "HPEXPIREAT" {
 		l.expiries = append(l.expiries, slices.Clone(words))
 		return l.mark()
 	}
-	commands := append(l.expiries, words, []string{"PEXPIRE", l.Name, strconv.FormatInt(abandonedAfter.Milliseconds(), 10)})
+	if l.kind == kv.TypeString && l.begun {
+		return l.addPart(words, members)
+	}
+	commands := append(l.expiries, words, l.renewCommand())
 	if !l.begun {
 		commands = slices.Insert(commands, 0, []string{"DEL", l.Name})
 	}
@@ -90,6 +110,25 @@ func (l *Load) Add(words []string, members int) error {
 		expected = l.members
 	}
 	if replies[len(replies)-2].N != expected && l.kind != kv.TypeStream { // DS XLOAD checks the order of the IDs
+		return ErrDisturbed
+	}
+	return nil
+}
+
+func (l *Load) renewCommand(options ...string) []string {
+	return append([]string{"PEXPIRE", l.Name, strconv.FormatInt(abandonedAfter.Milliseconds(), 10)}, options...)
+}
+
+// addPart is Add for a part of a string after the first. SETRANGE would recreate a lost key with the expected length,
+// so only the lack of a TTL reveals the loss.
+func (l *Load) addPart(words []string, growth int) error {
+	replies, err := l.exec(words, l.renewCommand("XX"), l.renewCommand())
+	if err != nil {
+		return err
+	}
+	l.members += int64(growth)
+	length, hadTTL := replies[0].N, replies[1].N == 1
+	if length != l.members || !hadTTL {
 		return ErrDisturbed
 	}
 	return nil

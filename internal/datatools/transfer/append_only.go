@@ -43,6 +43,7 @@ type replay struct {
 	Options
 	to        Address
 	commands  int64
+	limits    respclient.StringLimits
 	deletions deletionReplay
 }
 
@@ -66,7 +67,14 @@ func (r *replay) loadFile(ctx context.Context, path string) error {
 		return err
 	}
 	defer c.Close()
-	for in := aof.NewReader(io.NewSectionReader(file, dumpBytes, math.MaxInt64-dumpBytes)); ; {
+	if r.limits, err = c.ReadStringLimits(); err != nil {
+		return err
+	}
+	splitAbove := int64(math.MaxInt64)
+	if r.limits.MaxString > r.limits.MaxValue {
+		splitAbove = r.limits.MaxValue
+	}
+	for in := aof.NewSplittingReader(io.NewSectionReader(file, dumpBytes, math.MaxInt64-dumpBytes), splitAbove); ; {
 		batch, end := r.readBatch(in)
 		if err := r.runBatch(c, batch); err != nil || end == io.EOF {
 			return err
@@ -119,7 +127,11 @@ func (r *replay) runBatch(c *respclient.Conn, batch [][]string) error {
 	}
 	replies, err := c.Do(new(respclient.Pipeline).AddAll(sent))
 	if i := slices.IndexFunc(replies, respcodec.Reply.IsError); i >= 0 {
-		return fmt.Errorf("the store refuses %s: %w", nameCommand(sent[i]), replies[i].Err())
+		refusal := fmt.Errorf("the store refuses %s: %w", nameCommand(sent[i]), replies[i].Err())
+		if strings.Contains(replies[i].Text, "--max-value") {
+			return addRemedy(refusal, r.limits)
+		}
+		return refusal
 	}
 	r.commands += int64(len(batch))
 	r.Progress(r.commands, 0)

@@ -10,6 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/datatools/staging"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
 
@@ -37,9 +38,14 @@ const maxHeldCommands = 2000
 // minProgressMembers is the size from which a collection takes long enough to show a progress of its own.
 const minProgressMembers = 20_000
 
-// put writes a collection.
-func (c *collectionLoader) put(e entry, r *dump.Record) error {
-	members, err := c.buffer.Sort(r)
+// put writes a collection, or a string that needs parts.
+func (c *collectionLoader) put(e entry, r *dump.Record) (err error) {
+	sorted, total, report := *r, r.Len, c.Loading
+	if r.Type == kv.TypeString {
+		total, report = r.Size, c.LoadingString
+	} else {
+		sorted.Members, err = c.buffer.Sort(r)
+	}
 	if err != nil {
 		return err
 	}
@@ -64,7 +70,7 @@ func (c *collectionLoader) put(e entry, r *dump.Record) error {
 	}
 	var added int64
 	evicted := false // the remaining members are then skipped
-	err = dump.SplitIntoCommands(r.Type, string(r.Key), members, c.batch, func(words []string, n int) error {
+	err = dump.SplitValue(&sorted, c.batch, func(words []string, n int) error {
 		if evicted {
 			return nil
 		}
@@ -72,8 +78,8 @@ func (c *collectionLoader) put(e entry, r *dump.Record) error {
 		if evicted = c.isEviction(err); evicted {
 			return nil
 		}
-		if added += int64(n); added >= minProgressMembers && c.Loading != nil {
-			c.Loading(added, r.Len)
+		if added += int64(n); added >= minProgressMembers && report != nil {
+			report(added, total)
 		}
 		return err
 	})

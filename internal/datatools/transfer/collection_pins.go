@@ -10,6 +10,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // This file is the part of snapshotReader that decides when a collection is read. Each is first pinned: the
@@ -88,15 +89,19 @@ func (r *snapshotReader) takeSnapshots(db int, keys []string, fromScan bool) (re
 	replies, err := r.client.Do(&p)
 	for i := 0; i < len(keys) && err == nil; i++ {
 		s, taken, usage := &snapshot{fromScan: fromScan}, replies[2*i], replies[2*i+1]
+		name := keyName{db, keys[i]}
 		switch s.Snapshot, err = respclient.ParseSnapshot(db, keys[i], taken); {
 		case hasErrorPrefix(err, tooManySnapshots):
 			refused, err = append(refused, keys[i]), nil
+		case taken.HasCode("WRONGTYPE") && r.longStrings[name] != nil: // no change may be left to report
+			err = respclient.Transientf("%q in database %d has no snapshot, and can't be read: %v", keys[i], db, r.longStrings[name])
 		case taken.HasCode("WRONGTYPE") || taken.IsNull():
+			delete(r.longStrings, name)
 			err = r.putDeleted(db, []byte(keys[i]))
 		case err != nil:
 			err = r.skipIfDamaged(&dump.Record{DB: db, Key: []byte(keys[i])}, err)
 		default:
-			if s.cost = usage.N + s.Len*memberCost; usage.N <= 0 { // the size is unknown, and may be large
+			if s.cost = usage.N + s.Len*memberCost; usage.N <= 0 || s.Type == kv.TypeString { // it is read alone
 				s.cost += maxBufferedCost
 			}
 			if r.pinned[s.name()] = s; fromScan {

@@ -1,8 +1,11 @@
 package transfer
 
 import (
+	"io"
+
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // This file is the part of snapshotReader that reads the members of snapshots.
@@ -64,6 +67,12 @@ func (r *snapshotReader) readGroup(group []*snapshot) error {
 // readAlone writes each slice of a snapshot to the spool as it arrives.
 func (r *snapshotReader) readAlone(s *snapshot, between func() error) error {
 	record := s.Record
+	if record.Type == kv.TypeString {
+		return r.skipIfDamaged(&record, r.client.ReadStringSnapshot(s.Snapshot, between, func(value io.Reader) error {
+			record.Value = value
+			return r.put(&record, s.fromScan)
+		}))
+	}
 	record.Members = func(visit func(*dump.Member) error) error { return r.client.ReadSnapshot(s.Snapshot, between, visit) }
 	return r.skipIfDamaged(&record, r.putOrPad(record, s.fromScan))
 }

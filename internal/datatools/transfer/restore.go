@@ -36,6 +36,7 @@ type restoration struct {
 	in              *input
 	ledger          *ledger
 	batch           dump.Limit // of a command that adds members
+	stringLimits    respclient.StringLimits
 	content         fileStats
 	memory          memoryStats // before the first write
 	evicts          bool        // the store must evict keys to make room
@@ -106,6 +107,9 @@ func (r *restoration) check(ctx context.Context) (err error) {
 	if err := r.withConn(ctx, r.readClock); err != nil {
 		return err
 	}
+	if err := r.withConn(ctx, r.readStringLimits); err != nil {
+		return err
+	}
 	if r.SkipUnsupported {
 		if err := r.withConn(ctx, r.skipHiddenDocuments); err != nil {
 			return err
@@ -128,6 +132,16 @@ func (r *restoration) readClock(c *respclient.Conn) error {
 	offset, _, err := c.MeasureClock()
 	r.in.ahead = offset.Milliseconds()
 	return err
+}
+
+func (r *restoration) readStringLimits(c *respclient.Conn) (err error) {
+	r.stringLimits, err = c.ReadStringLimits()
+	return err
+}
+
+// isFlatString reports whether a record is written with one SET. A longer string is loaded like a collection.
+func (r *restoration) isFlatString(record *dump.Record) bool {
+	return record.Type == kv.TypeString && !r.stringLimits.NeedsParts(record.Size)
 }
 
 func (r *restoration) hasExpired(record *dump.Record) bool {
@@ -191,7 +205,7 @@ func (r *restoration) write(ctx context.Context) error {
 				return nil
 			case r.hasExpired(record):
 				return r.dropExpired(l, newEntry(number, record), record)
-			case record.Type == kv.TypeString:
+			case r.isFlatString(record):
 				return r.putString(l, newEntry(number, record), record)
 			default:
 				return collections.put(newEntry(number, record), record)
@@ -216,7 +230,7 @@ func (r *restoration) dropExpired(l loader, e entry, record *dump.Record) error 
 	switch {
 	case !r.deletesExpired():
 		return nil
-	case record.Type == kv.TypeString: // a user who restores only strings needs no DEL
+	case r.isFlatString(record): // a user who restores only strings needs no DEL
 		return l.laneFor(record).SendSet(record)
 	default:
 		return l.putCollection(record, nil)

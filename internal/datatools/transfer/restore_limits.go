@@ -26,7 +26,7 @@ func (r *restoration) checkLimits(ctx context.Context, c *respclient.Conn) error
 	if err != nil {
 		return err
 	}
-	maxValue := cmp.Or(settings.maxValue, math.MaxInt64)
+	maxValue := cmp.Or(settings.maxValue, r.stringLimits.MaxValue, math.MaxInt64)
 	if err := r.checkSizes(c, maxValue); err != nil {
 		return err
 	}
@@ -105,9 +105,13 @@ func (r *restoration) checkSizes(c *respclient.Conn, maxValue int64) error {
 	if err := has.largestDocument.check("the document", maxValue); err != nil {
 		return err
 	}
-	excess := cmp.Or(checkKeyLength(c, has.longestKey), has.largestString.check("the value", maxValue))
-	if excess == nil || has.largestString.bytes > max(maxValue, kv.MaxRestoredString) {
-		return excess
+	tooLong := has.largestString.check("the value", maxValue)
+	if has.largestString.bytes > max(maxValue, kv.MaxRestoredString) {
+		return addRemedy(tooLong, r.stringLimits)
+	}
+	excess := cmp.Or(checkKeyLength(c, has.longestKey), tooLong)
+	if excess == nil {
+		return nil
 	}
 	if _, err := c.Call("DS", "ANYSIZE"); err != nil {
 		return fmt.Errorf("%w, and DS ANYSIZE failed: %w", excess, err)
@@ -118,6 +122,14 @@ func (r *restoration) checkSizes(c *respclient.Conn, maxValue int64) error {
 	r.to.anySize = true
 	r.Note(fmt.Sprintf("%v. The limit does not apply to a restore, but still applies to the writes of clients", excess))
 	return nil
+}
+
+// addRemedy completes the error for a string that is too long.
+func addRemedy(err error, limits respclient.StringLimits) error {
+	if limits.Remedy == "" {
+		return err
+	}
+	return fmt.Errorf("%w: %s", err, limits.Remedy)
 }
 
 // checkKeyLength fails if the store refuses to create the key. Renaming a key to itself has no effect.

@@ -92,9 +92,13 @@ func hashMember(m *dump.Member) uint64 {
 func (r *restoration) measureRecord(record *dump.Record) (recordSize, error) {
 	size := recordSize{bytes: int64(len(record.Key)) + record.Size}
 	expired := r.hasExpired(record)
-	if record.Type == kv.TypeString {
+	if r.isFlatString(record) {
 		size.live = !expired
 		return size, nil
+	}
+	if record.Type == kv.TypeString {
+		stored, err := staging.MeasureString(record.Value, record.Size)
+		return recordSize{live: !expired, bytes: int64(len(record.Key)) + stored}, err
 	}
 	err := record.Members(func(m *dump.Member) error {
 		size.live = !expired
@@ -143,15 +147,15 @@ func (r *restoration) countRecord(record *dump.Record) error {
 	c.addSize(size)
 	c.lastDB = max(c.lastDB, record.DB)
 	c.hasStage[chooseStage(record.Type)] = true
-	switch record.Type {
-	case kv.TypeString:
+	switch {
+	case r.isFlatString(record):
 		c.largestString.add(record.Key, record.Size)
-	case kv.TypeJSON:
+	case record.Type == kv.TypeJSON:
 		c.largestDocument.add(record.Key, size.largestMember)
 	default:
 		c.largestMember.add(record.Key, size.largestMember)
 	}
-	if record.Type != kv.TypeString {
+	if !r.isFlatString(record) {
 		c.largestCollection = max(c.largestCollection, size.bytes-int64(len(record.Key)))
 	}
 	if len(record.Key) > len(c.longestKey) {

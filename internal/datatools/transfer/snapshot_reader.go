@@ -31,6 +31,8 @@ type Options struct {
 	Verifying func(read int64)      // unless nil, called with the progress of the first pass over a source
 	Loading   func(done, all int64) // unless nil, called with the members of a large collection that is restored
 	Note      func(text string)     // called with messages for the user
+
+	LoadingString func(done, all int64) // like Loading, with the bytes of a long string
 }
 
 // snapshotReader reads all keys of a store while clients write.
@@ -51,6 +53,7 @@ type snapshotReader struct {
 	damaged map[keyName]string // the keys that are left out, and why
 
 	pinned      map[keyName]*snapshot // collections whose members have not been read yet
+	longStrings map[keyName]error     // strings that are pinned like collections, with the refusal of GET
 	granted     int                   // how many the store allowed when it last refused one
 	usesReserve bool                  // see reservePinned
 	readingTime time.Duration         // that this round has spent on the members of excess snapshots
@@ -62,6 +65,7 @@ const unknownDB = -1
 
 func newSnapshotReader(ctx context.Context, a Address, o Options, s *spool) (*snapshotReader, error) {
 	r := &snapshotReader{Options: o, spool: s, damaged: map[keyName]string{}, pinned: map[keyName]*snapshot{}, granted: math.MaxInt}
+	r.longStrings = map[keyName]error{}
 	var err error
 	if r.client, err = dial(ctx, a); err != nil {
 		return nil, err
@@ -201,11 +205,18 @@ func (r *snapshotReader) fetch(db int, keys []string, fromScan bool) error {
 	return nil
 }
 
-// readStrings streams the strings among the keys into the spool, and returns the keys of collections.
-func (r *snapshotReader) readStrings(db int, keys []string, fromScan bool) (collections []string, err error) {
+// readStrings streams the strings among the keys into the spool. It returns the keys of collections, and of the strings
+// that are too long for GET.
+func (r *snapshotReader) readStrings(db int, all []string, fromScan bool) (collections []string, err error) {
 	var p respclient.Pipeline
-	for _, key := range keys {
-		p.Add("PEXPIRETIME", key).Add("GET", key)
+	var keys []string
+	for _, key := range all {
+		if r.longStrings[keyName{db, key}] != nil {
+			collections = append(collections, key)
+		} else {
+			keys = append(keys, key)
+			p.Add("PEXPIRETIME", key).Add("GET", key)
+		}
 		if !fromScan { // only a reread replaces what skipIfDamaged has put into the spool
 			delete(r.damaged, keyName{db, key})
 		}
@@ -221,6 +232,9 @@ func (r *snapshotReader) readStrings(db int, keys []string, fromScan bool) (coll
 		rec := &dump.Record{DB: db, Key: []byte(keys[i/2]), Expiry: max(0, expiry.N), Size: header.N, Value: value}
 		switch refusal := cmp.Or(expiry.Err(), header.Err()); {
 		case hasErrorPrefix(refusal, "WRONGTYPE"):
+			collections = append(collections, keys[i/2])
+		case respclient.ExceedsBudget(header):
+			r.longStrings[keyName{db, keys[i/2]}] = refusal
 			collections = append(collections, keys[i/2])
 		case refusal != nil:
 			err = r.skipIfDamaged(rec, refusal)

@@ -1,0 +1,28 @@
+package respclient
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
+	"github.com/distributedstorage/ds/internal/transport/respcodec"
+)
+
+func TestRemediesForLongStrings(t *testing.T) {
+	const level3 = "%3\r\n+level\r\n:3\r\n+max-value\r\n:10\r\n+max-string\r\n"
+	for format, remedy := range map[string]string{
+		"%1\r\n+level\r\n:2\r\n":   "dsctl upgrade-format",
+		level3 + ":10\r\n":         "need --max-value=auto",
+		"-NOPERM no\r\n":           "+ds|format",
+		"-ERR unknown command\r\n": "",
+		level3 + ":100\r\n":        "",
+	} {
+		reply, err := respcodec.NewReader(strings.NewReader(format)).ReadReply()
+		require.NoError(t, err)
+		l := parseStringLimits(reply)
+		if !strings.Contains(l.Remedy, remedy) || (remedy == "") != (l.Remedy == "") {
+			t.Errorf("%q: %q", format, l.Remedy)
+		}
+		require.Equal(t, l.NeedsParts(11), format == level3+":100\r\n")
+	}
+}

@@ -69,6 +69,8 @@ func (m *Migration) Check(ctx context.Context) (*Plan, error) {
 		problem := "the store cannot hold " + g.Describe(reason)
 		if strings.HasPrefix(reason, typeReason) {
 			problem += " (--skip-unsupported skips such keys)"
+		} else if reason == valueReason && m.store.strings.Remedy != "" {
+			problem += ": " + m.store.strings.Remedy
 		}
 		p.Problems = append(p.Problems, problem)
 	}
@@ -155,9 +157,9 @@ func (s *storeFacts) raiseLimits(c *respclient.Conn) error {
 // maxString returns the length of the longest string that the store accepts.
 func (s *storeFacts) maxString() int64 {
 	if s.anySize {
-		return max(s.maxValue, kv.MaxRestoredString)
+		return max(s.maxValue, s.strings.MaxString, kv.MaxRestoredString)
 	}
-	return s.maxValue
+	return max(s.maxValue, s.strings.MaxString)
 }
 
 // keyProbe makes the store name its --max-key, which no setting shows. The key exceeds kv.MaxKey, and the
@@ -205,6 +207,10 @@ func (s *storeFacts) read(c *respclient.Conn) (err error) {
 		return err
 	}
 	s.lacksProducers = dump.LacksProducers(producers)
+	if s.strings, err = c.ReadStringLimits(); err != nil {
+		return err
+	}
+	s.maxValue = cmp.Or(s.strings.MaxValue, s.maxValue)
 	s.databases, _, err = c.CountDatabases()
 	if err == nil && s.lacksDocuments {
 		return s.revealDocuments(c)
@@ -247,6 +253,9 @@ func (m *Migration) surveySource(ctx context.Context, s *source, p *Plan) (overw
 			records, err := n.describe(db, keys, &m.store)
 			if err == nil {
 				err = n.summarizeMembers(db, records, &m.store)
+			}
+			if err == nil && m.store.info.Int("maxmemory") > 0 {
+				err = n.measureLongStrings(records, &m.store)
 			}
 			if err != nil {
 				return err

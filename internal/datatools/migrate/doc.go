@@ -55,7 +55,7 @@
 // caveats.go has the limits that Check reports to the operator. These need no action:
 //
 //   - A large collection is loaded into a temporary key, as in a restore, and replaces the store's key in
-//     one step.
+//     one step. So is a string above --max-value, which is read with GETRANGE (long_strings.go).
 //   - If a key that the store cannot hold appears after the check, it is skipped and reported, and the copy
 //     continues.
 //   - With replication, the initial copy of small keys takes about twice as much of the store's CPU time as

@@ -221,7 +221,8 @@ var growingCommands = []string{"APPEND", "SETRANGE", "SETBIT", "BITFIELD", "REST
 func (d *draft) possibleFailures() []string {
 	reasons := make([]string, len(d.steps))
 	for i, s := range d.steps {
-		if slices.Contains(growingCommands, s.words[0]) || isDocumentCommand(s.words[0]) {
+		mayBeTooLong := slices.Contains(growingCommands, s.words[0]) && !s.loads // the length of a load was checked
+		if mayBeTooLong || isDocumentCommand(s.words[0]) {
 			reasons[i] = dependentReason
 		}
 	}

@@ -177,10 +177,11 @@ func (m *Migration) setRetries(p retryPolicy) {
 func (m *Migration) replyTimeout() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	timeout := m.cfg.Timeout
 	if m.mu.retries == retryAlways && m.mu.stoppedAt.IsZero() {
-		return max(m.cfg.Timeout, minCopyReplyTimeout)
+		timeout = max(timeout, minCopyReplyTimeout)
 	}
-	return m.cfg.Timeout
+	return timeout + m.store.longestString.estimateDigest()
 }
 
 // outage is a series of failed attempts, with the time of the last note about it.

@@ -70,10 +70,10 @@ func (f *follower) putRecords(records []record, fromReplica bool) (err error) {
 				o.expiry = longAgo
 			}
 			err = a.add([]operation{o}, false)
-		case r.Type == kv.TypeString:
+		case r.Type == kv.TypeString && !r.large:
 			err = f.putString(t, r.key, r.value, r.state.expiry)
 		default:
-			err = f.putCollection(t, r.key, r.Type, r.members, r.state.expiry)
+			err = f.putInParts(t, r.openValue())
 		}
 	}
 	if err == nil {

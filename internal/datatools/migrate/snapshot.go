@@ -53,6 +53,8 @@ func (f *follower) loadRecord(t translator, r *dump.Record, buffer *staging.Buff
 		return f.refuse(k, f.store.refusalOfType(r.Type))
 	case f.store.refusalOfName(k) != "":
 		return f.refuse(k, f.store.refusalOfName(k))
+	case r.Type == kv.TypeString && f.store.strings.NeedsParts(r.Size):
+		return f.putInParts(t, r)
 	case r.Type == kv.TypeString && r.Size > f.store.maxValue:
 		return f.refuse(k, valueReason)
 	case r.Type == kv.TypeString:
@@ -66,7 +68,9 @@ func (f *follower) loadRecord(t translator, r *dump.Record, buffer *staging.Buff
 	if err != nil {
 		return err
 	}
-	return f.putCollection(t, k.key, r.Type, f.store.selectMembers(r.Type, members), r.Expiry)
+	sorted := *r
+	sorted.Members = f.store.selectMembers(r.Type, members)
+	return f.putInParts(t, &sorted)
 }
 
 // refuse records that the source has a key that the store can't hold.
@@ -95,12 +99,13 @@ func (f *follower) putString(t translator, key, value string, expiry int64) erro
 	return f.load(t, words)
 }
 
-// putCollection replaces a key in one transaction. A collection that needs several commands is loaded into a
-// temporary key first.
-func (f *follower) putCollection(t translator, key string, kind kv.Type, members dump.Members, expiry int64) error {
+// putInParts replaces a key with a collection or a long string in one transaction. A value that needs several commands
+// is loaded into a temporary key first.
+func (f *follower) putInParts(t translator, r *dump.Record) error {
+	key, kind, expiry := string(r.Key), r.Type, r.Expiry
 	var held [][]string // commands that have not been sent
 	name, chunks := key, 0
-	err := dump.SplitIntoCommands(kind, key, members, staging.BatchLimit(f.store.maxValue), func(words []string, _ int) error {
+	err := dump.SplitValue(r, staging.BatchLimit(f.store.maxValue), func(words []string, _ int) error {
 		if held = append(held, slices.Clone(words)); words[0] != "HPEXPIREAT" {
 			chunks++
 		}

@@ -217,7 +217,7 @@ func (t *target) apply(l *lockedLedger, records []record, tolerance int64) error
 func (t *target) create(l *lockedLedger, all []*record) (existing []*record, err error) {
 	var records []*record
 	for _, r := range all {
-		if r.Type == kv.TypeString {
+		if r.Type == kv.TypeString && !r.large {
 			records = append(records, r)
 		} else {
 			existing = append(existing, r)
@@ -318,7 +318,7 @@ func (t *target) commit(p *respclient.Pipeline) (committed bool, err error) {
 	return err == nil && !replies[len(replies)-1].IsNull(), err
 }
 
-// writeLarge loads a collection under a temporary name, and renames it in a transaction.
+// writeLarge loads a value under a temporary name, and renames it in a transaction.
 func (t *target) writeLarge(r *record) (committed bool, err error) {
 	load, err := t.stage(r)
 	if errors.Is(err, staging.ErrDisturbed) { // a batch from a lost connection may have arrived late
@@ -337,7 +337,7 @@ func (t *target) stage(r *record) (*staging.Load, error) {
 	load := staging.NewLoad(func(commands ...[]string) ([]respcodec.Reply, error) {
 		return t.run(new(respclient.Pipeline).Select(r.db).AddAll(commands))
 	}, r.key, r.Type)
-	if err := dump.SplitIntoCommands(r.Type, r.key, r.members, staging.BatchLimit(t.m.store.maxValue), load.Add); err != nil {
+	if err := dump.SplitValue(r.openValue(), staging.BatchLimit(t.m.store.maxValue), load.Add); err != nil {
 		return load, err
 	}
 	return load, load.Seal()
@@ -348,6 +348,7 @@ type storeFacts struct {
 	lacksDocuments bool // it refuses the JSON commands
 	lacksProducers bool // it refuses XCFGSET, XIDMPRECORD and XNACK
 
+	strings     respclient.StringLimits
 	databases   int
 	maxKey      int   // bytes
 	maxValue    int64 // bytes
@@ -357,6 +358,8 @@ type storeFacts struct {
 	stamps      bool  // it runs DS STAMP in a script
 	clockOffset time.Duration
 	info        respclient.Info
+
+	longestString longestString // that it gets in parts
 }
 
 // now returns the time on the store's clock, in Unix milliseconds.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
+	"github.com/distributedstorage/ds/internal/datatools/scratch"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
@@ -22,6 +23,7 @@ type record struct {
 	kind  string // as TYPE names it; empty if the key does not exist
 	size  int64  // of the value in bytes, an estimate until a collection is read; 0 for an unsupported type
 	value string
+	file  *scratch.File // replaces value for a string that is large
 	collection
 	// state is the desired state in the store. It is absent if the key does not exist or is skipped.
 	state   fingerprint
@@ -119,6 +121,10 @@ func (n *node) describe(db int, keys []string, store *storeFacts) ([]record, err
 			others = append(others, r)
 		} else {
 			store.admit(r)
+			r.large = r.state.present && store.strings.NeedsParts(r.size)
+		}
+		if r.large {
+			store.longestString.note(r.size)
 		}
 	}
 	return records, n.readTypes(db, others, store)
@@ -227,6 +233,11 @@ func (n *node) summarizeMembers(db int, records []record, store *storeFacts) err
 }
 
 func (n *node) readStrings(db int, batch []record, store *storeFacts) error {
+	if r := &batch[0]; r.large && r.Type == kv.TypeString { // it is alone in its batch
+		err := n.readLongString(r, store)
+		store.admit(r)
+		return err
+	}
 	var wanted []*record
 	replies, err := n.doInDB(db, func(p *respclient.Pipeline) {
 		for i := range batch {
@@ -237,8 +248,13 @@ func (n *node) readStrings(db int, batch []record, store *storeFacts) error {
 		}
 	})
 	for i, value := range replies {
+		if respclient.ExceedsBudget(value) { // the source is a store with little memory
+			if value, err = n.getInParts(wanted[i], store); err != nil {
+				return err
+			}
+		}
 		switch r := wanted[i]; {
-		case value.HasCode("WRONGTYPE"):
+		case value.HasCode("WRONGTYPE"), store.strings.NeedsParts(int64(len(value.Text))): // it has changed
 			r.kind = unknownKind
 		case value.IsError():
 			return n.RefusalError("to read "+r.String(), value)
@@ -264,7 +280,7 @@ func parseFingerprint(digest, expiry respcodec.Reply) fingerprint {
 	return fingerprint{present: true, digest: sum, expiry: min(max(expiry.N, 0), maxExpiry)}
 }
 
-// addWrite appends the commands that give a key the state of the record, which is not a large collection. For
+// addWrite appends the commands that give a key the state of the record, which is not large. For
 // a collection they must run in a transaction.
 func addWrite(p *respclient.Pipeline, r *record, batch dump.Limit) error {
 	if r.state.present && r.Type == kv.TypeString {

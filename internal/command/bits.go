@@ -130,7 +130,7 @@ func bitCount(r *Record, a *Args, e *Env) Reply {
 	}
 	s, n := r.openString(e), 0
 	from, to := a.bitRange(s.Len())
-	for offset, chunk := range s.chunks(byteRange(from, to)) {
+	for offset, chunk := range s.storedChunks(byteRange(from, to)) {
 		first := int64(offset) * 8
 		n += countBits(chunk, max(0, from-first), min(int64(len(chunk))*8, to-first))
 	}
@@ -204,12 +204,22 @@ func bitPos(r *Record, a *Args, e *Env) Reply {
 	if from >= to {
 		return r.replyInt(-1)
 	}
-	for offset, chunk := range s.chunks(byteRange(from, to)) {
+	found := int64(-1)
+	search := func(offset int, chunk []byte) (continues bool) {
 		first := int64(offset) * 8
 		at := findBit(chunk, bit, max(0, from-first), min(int64(len(chunk))*8, to-first))
 		if at >= 0 {
-			return r.replyInt(first + at)
+			found = first + at
 		}
+		return at < 0
+	}
+	if bit == 0 { // the first gap ends the search
+		s.chunks(byteRange(from, to))(search)
+	} else {
+		s.storedChunks(byteRange(from, to))(search)
+	}
+	if found >= 0 {
+		return r.replyInt(found)
 	}
 	if bit == 0 && a.Flags&HasEnd == 0 { // the value is treated as padded with zeros
 		return r.replyInt(to)

@@ -98,11 +98,28 @@ func (s *stringValue) chunks(from, to int) iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
 		if s.pieces != nil {
 			s.pieces.visitWithZeros(from, to, yield)
-		} else if from < to {
-			s.e.countScan(to - from)
-			s.r.PartialBytes += to - from
-			yield(from, s.flat[from:to])
+		} else {
+			s.visitFlat(from, to, yield)
 		}
+	}
+}
+
+// storedChunks is like chunks, but leaves out the gaps between pieces, which are zero.
+func (s *stringValue) storedChunks(from, to int) iter.Seq2[int, []byte] {
+	return func(yield func(int, []byte) bool) {
+		if s.pieces != nil {
+			s.pieces.visit(from, to, yield)
+		} else {
+			s.visitFlat(from, to, yield)
+		}
+	}
+}
+
+func (s *stringValue) visitFlat(from, to int, yield func(int, []byte) bool) {
+	if from < to {
+		s.e.countScan(to - from)
+		s.r.PartialBytes += to - from
+		yield(from, s.flat[from:to])
 	}
 }
 

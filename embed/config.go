@@ -99,7 +99,8 @@ type RouterConfig struct {
 	UsersFile string
 	// MaxKey is the maximum key size in bytes. Default: 64 KiB.
 	MaxKey int
-	// MaxValue is the maximum value size in bytes. Default: 4 MiB.
+	// MaxValue is the maximum value size in bytes. Default: 4 MiB, and 512 MiB for a string that partial writes such as
+	// SETBIT extend.
 	MaxValue int
 	// LargeBudget is the memory for large values in transit, in bytes. It must be at least MaxValue.
 	// Default: 256 MiB.
@@ -224,6 +225,7 @@ func (c RouterConfig) largeBudget() int64 { return cmp.Or(c.LargeBudget, 256<<20
 func (c RouterConfig) coreConfig(core step.Config) step.Config {
 	core.Geometry = placement.New(cmp.Or(c.NumberOfServers, 3), max(cmp.Or(c.Duplication, 1), 0), cmp.Or(c.Databases, 16))
 	core.MaxValue = cmp.Or(int64(c.MaxValue), core.MaxValue)
+	core.LongStrings = c.MaxValue == 0
 	core.DeadlineMillis = cmp.Or(c.Deadline.Milliseconds(), core.DeadlineMillis)
 	core.HeartbeatMillis = cmp.Or(c.Heartbeat.Milliseconds(), core.HeartbeatMillis)
 	if millis := c.AwayAfter.Milliseconds(); millis != 0 {

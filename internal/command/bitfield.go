@@ -139,8 +139,8 @@ func readFieldArgs(c *Command, argv [][]byte, a *Args) string {
 func fieldEnd(a *Args) int64 { return a.N }
 
 func bitField(r *Record, a *Args, e *Env) Reply {
-	if a.N > e.MaxValue {
-		return errorReply(ErrBitOffset + maxValueAdvice)
+	if a.N > e.MaxString() {
+		return e.refuseLength(ErrBitOffset)
 	}
 	var seen Reply
 	if !r.isString() {

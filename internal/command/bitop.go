@@ -1,10 +1,12 @@
 package command
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
 // BitOp combines values bitwise and stores the result in the first key.
@@ -52,6 +54,11 @@ func bitOp(rs []*Record, as []Args, e *Env) Reply {
 		}
 		longest, anyPaged = max(longest, r.StringLength(e)), anyPaged || r.Type == kv.TypePagedString
 	}
+	if int64(longest) > e.MaxValue && e.exceedsFlat(longest) {
+		to.putCollection(kv.TypePagedString, combineIntoPieces(as[0].N, sources, longest, e))
+		to.Expiry = 0
+		return intReply(int64(longest)).withLookups(lookups)
+	}
 	buffers := 0
 	if anyPaged { // the transaction has reserved memory only for the records
 		buffers++
@@ -61,48 +68,110 @@ func bitOp(rs []*Record, as []Args, e *Env) Reply {
 	}
 	e.reserveReply(buffers * longest)
 	if longest > 0 {
-		to.put(combineSources(as[0].N, sources, longest, e), 0, e)
+		result := newBitResult(as[0].N, longest)
+		result.combine(as[0].N, openStrings(sources, e))
+		to.put(result.out, 0, e)
 	} else if to.Live {
 		to.delete()
 	}
 	return intReply(int64(longest)).withLookups(lookups)
 }
 
-// combineSources returns the result of an operator. Sources that are shorter than length are padded with zeros.
-func combineSources(op int64, sources []*Record, length int, e *Env) []byte {
-	result := bitResult{out: make([]byte, length)}
-	if op == bitOne {
-		result.repeated = make([]byte, length)
+// openStrings opens the strings of several records at once.
+func openStrings(rs []*Record, e *Env) []stringValue {
+	if slices.ContainsFunc(rs, func(r *Record) bool { return r.Type == kv.TypePagedString }) {
+		e.Trees.CloseAll()
 	}
-	switch {
-	case op == bitNot:
-		result.addSource(bitNot, sources[0], e)
-	case singlesOutFirst(op):
-		for _, r := range sources[1:] {
-			result.addSource(bitOr, r, e)
-		}
-		result.addSource(op, sources[0], e)
-	default:
-		result.addSource(bitOr, sources[0], e)
-		for _, r := range sources[1:] {
-			result.addSource(op, r, e)
-		}
+	values := make([]stringValue, len(rs))
+	for i, r := range rs {
+		values[i] = r.openStringBeside(e)
 	}
-	return result.out
+	return values
 }
 
-// bitResult is the result of BITOP for the sources so far.
+// combineIntoPieces returns a result that is too long for a flat string. It computes one window at a time, and skips
+// those in which no source has a piece.
+func combineIntoPieces(op int64, sources []*Record, length int, e *Env) *tree.Collection {
+	const piecesPerWindow = 256
+	e.Trees.RequireLongRun()
+	e.reserveForPieces(length)
+	e.Trees.CloseAll()
+	values := openStrings(sources, e)
+	combined := openPieces(nil, e)
+	windowBytes := piecesPerWindow * combined.size
+	window := newBitResult(op, windowBytes)
+	for from := 0; from < length; from += windowBytes {
+		to := min(from+windowBytes, length)
+		isLast := to == length
+		if op != bitNot && !isLast && !anyStores(values, from, to) {
+			continue
+		}
+		window.moveTo(from, to)
+		window.combine(op, values)
+		e.chargeBytes(to - from)
+		if isLast || bytes.Count(window.out, []byte{0}) < len(window.out) {
+			combined.appendAt(window.out, from)
+		}
+	}
+	return combined.c
+}
+
+// anyStores reports whether one of the strings stores any of the bytes [from, to).
+func anyStores(values []stringValue, from, to int) bool {
+	for i := range values {
+		for range values[i].storedChunks(from, min(to, values[i].Len())) {
+			return true
+		}
+	}
+	return false
+}
+
+// bitResult is a window of the result of BITOP, for the sources so far.
 type bitResult struct {
+	start    int // the offset of out in the result
 	out      []byte
 	repeated []byte // for ONE: the bits that several sources have
 }
 
+func newBitResult(op int64, length int) *bitResult {
+	b := &bitResult{out: make([]byte, length)}
+	if op == bitOne {
+		b.repeated = make([]byte, length)
+	}
+	return b
+}
+
+// moveTo makes the window empty, and puts it on the bytes [from, to). They must fit into it.
+func (b *bitResult) moveTo(from, to int) {
+	b.start, b.out = from, b.out[:to-from]
+	clear(b.out)
+	clear(b.repeated)
+}
+
+// combine applies an operator to the sources. Those that end early are padded with zeros.
+func (b *bitResult) combine(op int64, sources []stringValue) {
+	first, others := &sources[0], sources[1:]
+	switch {
+	case op == bitNot:
+		b.addSource(bitNot, first)
+	case singlesOutFirst(op):
+		for i := range others {
+			b.addSource(bitOr, &others[i])
+		}
+		b.addSource(op, first)
+	default:
+		b.addSource(bitOr, first)
+		for i := range others {
+			b.addSource(op, &others[i])
+		}
+	}
+}
+
 // addSource combines the result with a source.
-func (b *bitResult) addSource(op int64, r *Record, e *Env) {
-	s := r.openString(e)
-	length := min(s.Len(), len(b.out)) // the lengths can differ while pages are missing
-	for offset, chunk := range s.chunks(0, length) {
-		b.addChunk(op, offset, chunk)
+func (b *bitResult) addSource(op int64, s *stringValue) {
+	length := min(max(s.Len()-b.start, 0), len(b.out))
+	for offset, chunk := range s.chunks(b.start, b.start+length) {
+		b.addChunk(op, offset-b.start, chunk)
 	}
 	if op == bitAnd || op == bitDiff || op == bitAndOr {
 		clear(b.out[length:])

@@ -55,8 +55,8 @@ func setBitEnd(a *Args) int64 { return a.N>>3 + 1 }
 
 func setBit(r *Record, a *Args, e *Env) Reply {
 	end := setBitEnd(a)
-	if end > e.MaxValue {
-		return errorReply(ErrBitOffset + maxValueAdvice)
+	if end > e.MaxString() {
+		return e.refuseLength(ErrBitOffset)
 	}
 	s, offset := r.openString(e), int(a.N>>3)
 	var b [1]byte

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/zeebo/xxh3"
+
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // This file implements conditional (compare-and-set) commands and options. They are newer than Redis 7:
@@ -24,7 +26,16 @@ const digestLength = 16
 
 const errDigest = "ERR must be exactly 16 hexadecimal characters"
 
-func digest(value []byte) []byte { return fmt.Appendf(nil, "%016x", xxh3.Hash(value)) }
+func (r *Record) digest(e *Env) []byte {
+	if r.Type != kv.TypePagedString {
+		return fmt.Appendf(nil, "%016x", xxh3.Hash(r.Value))
+	}
+	s, hash := r.openString(e), xxh3.New()
+	for _, chunk := range s.chunks(0, s.Len()) {
+		_, _ = hash.Write(chunk)
+	}
+	return fmt.Appendf(nil, "%016x", hash.Sum64())
+}
 
 // parseCondition returns the flags of a comparison option, or 0 if word is not one.
 func parseCondition(word []byte) Flag {
@@ -70,11 +81,13 @@ func (r *Record) meetsCondition(f Flag, match []byte, e *Env) (ok bool, text str
 	case f&Digest != 0 && len(match) != digestLength:
 		return false, errDigest
 	}
-	value := r.readWhole(e)
+	var equal bool
 	if f&Digest != 0 {
-		value, match = digest(value), bytes.ToLower(match)
+		equal = bytes.Equal(r.digest(e), bytes.ToLower(match))
+	} else {
+		equal = r.StringLength(e) == len(match) && bytes.Equal(r.readWhole(e), match)
 	}
-	return bytes.Equal(value, match) == (f&IfEQ != 0), ""
+	return equal == (f&IfEQ != 0), ""
 }
 
 // delexArgs defers the error for an unknown condition, because Redis ignores it if the key is missing.
@@ -106,9 +119,8 @@ func delIf(r *Record, a *Args, e *Env) Reply {
 }
 
 func digestOf(r *Record, _ *Args, e *Env) Reply {
-	reply := r.replyString(e)
-	if r.Live {
-		reply.Bytes = digest(reply.Bytes)
+	if !r.Live {
+		return r.replyValue()
 	}
-	return reply
+	return Reply{Kind: Bulk, Hits: 1, Bytes: r.digest(e)}
 }

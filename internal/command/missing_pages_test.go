@@ -26,9 +26,10 @@ type pagedKeyspace struct {
 	seed    uint64
 	now     int64
 
-	level    kv.FormatLevel
-	maxValue int64
-	reserved int // the most that a command has passed to ReserveReply
+	level       kv.FormatLevel
+	maxValue    int64
+	longStrings bool
+	reserved    int // the most that a command has passed to ReserveReply
 
 	pauses         int // of the running command
 	lacked, longer int // runs that lacked pages, and long runs
@@ -119,6 +120,7 @@ func (s *pagedKeyspace) do(words ...string) (reply, events string) {
 		events = ""
 		switch completed := tree.Run(func() {
 			e := &Env{Now: s.now, MaxValue: s.maxValue, Trees: reader, Seed: s.seed, Txn: s, Level: s.level, FlatBytes: s.cache.FlatBytes}
+			e.LongStrings = s.longStrings
 			reply = formatAggregate(c.Do(rs, as, e, func(_ int, ch Change) {
 				for _, event := range ch.Events(nil) {
 					events += " " + event.Name

@@ -26,11 +26,18 @@ type stringValue struct {
 
 // openString returns the string of a record for which isString is true.
 func (r *Record) openString(e *Env) stringValue {
+	if r.Type == kv.TypePagedString {
+		e.Trees.CloseAll()
+	}
+	return r.openStringBeside(e)
+}
+
+// openStringBeside is like openString, but open strings and collections stay valid.
+func (r *Record) openStringBeside(e *Env) stringValue {
 	if r.Type != kv.TypePagedString {
 		r.PartialReads++
 		return stringValue{r: r, e: e, flat: r.Value}
 	}
-	e.Trees.CloseAll()
 	return stringValue{r: r, e: e, pieces: openPieces(r.Value, e)}
 }
 
@@ -124,7 +131,7 @@ func (s *stringValue) visitFlat(from, to int, yield func(int, []byte) bool) {
 }
 
 // WriteAt overwrites the bytes from an offset on. If they end past the string's end, it grows, and a gap is
-// filled with zeros. The caller checks Env.MaxValue, and calls save afterwards.
+// filled with zeros. The caller checks Env.MaxString, and calls save afterwards.
 func (s *stringValue) WriteAt(b []byte, offset int) {
 	length := max(len(s.flat), offset+len(b))
 	if s.pieces == nil && s.e.exceedsFlat(length) {
@@ -139,6 +146,22 @@ func (s *stringValue) WriteAt(b []byte, offset int) {
 		copy(s.flat[offset:], b)
 	}
 	s.written = true
+}
+
+// MaxString returns the length in bytes to which partial writes may extend a string. One above MaxValue is paged.
+func (e *Env) MaxString() int64 {
+	if e.LongStrings && e.Level >= kv.LevelSites && e.exceedsFlat(int(e.MaxValue)+1) {
+		return maxRedisString
+	}
+	return e.MaxValue
+}
+
+// refuseLength returns the error reply for a string above MaxString. It names the setting, if that is the cause.
+func (e *Env) refuseLength(text string) Reply {
+	if e.MaxString() < maxRedisString {
+		text += maxValueAdvice
+	}
+	return errorReply(text)
 }
 
 // exceedsFlat reports whether a partial write makes a string of this length paged.

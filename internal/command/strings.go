@@ -150,7 +150,10 @@ func strlen(r *Record, _ *Args, e *Env) Reply { return r.replyInt(int64(r.String
 func appendValue(r *Record, a *Args, e *Env) Reply {
 	s := r.openString(e)
 	n := s.Len() + len(a.Value)
-	if int64(n) > e.MaxValue {
+	if int64(n) > e.MaxString() {
+		return e.refuseLength(errBeyondRedis)
+	}
+	if int64(len(a.Value)) > e.MaxValue {
 		return errorReply(ErrTooLong)
 	}
 	s.WriteAt(a.Value, s.Len())
@@ -200,7 +203,7 @@ func setRange(r *Record, a *Args, e *Env) Reply {
 	if a.N > maxRedisString || end > maxRedisString {
 		return errorReply(errBeyondRedis)
 	}
-	if end > e.MaxValue {
+	if end > e.MaxString() || int64(len(a.Value)) > e.MaxValue {
 		return errorReply(ErrTooLong)
 	}
 	s := r.openString(e)

@@ -1,6 +1,7 @@
 package coord
 
 import (
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/rounds"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
@@ -21,7 +22,9 @@ func (c *Core) Level() kv.FormatLevel {
 
 // Format returns the state of the format level.
 func (c *Core) Format() status.Format {
-	f := status.Format{Level: c.Level()}
+	cfg := &c.base.Config
+	env := command.Env{MaxValue: cfg.MaxValue, LongStrings: cfg.LongStrings, FlatBytes: cfg.Trees.FlatBytes, Level: c.Level()}
+	f := status.Format{Level: c.Level(), MaxValue: env.MaxValue, MaxString: env.MaxString()}
 	editedAt := c.base.LargeEditAt
 	f.EditsLargeStrings = f.Level < kv.LevelDocuments && editedAt != 0 && c.base.Time.Expiry-editedAt < largeEditMillis
 	for i := range c.peers.Servers {

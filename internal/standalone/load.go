@@ -16,7 +16,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/distributedstorage/ds/internal/coord/status"
+	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/router"
@@ -45,7 +47,7 @@ func loadPrivately(ctx context.Context, real config.Standalone, from volume.Sour
 	if real.Limit.Bytes > 0 {
 		policy = real.Limit.Policy
 	}
-	found := newSurvey(policy, wall().UnixMilli(), math.MaxInt64)
+	found := newSurvey(policy, wall().UnixMilli(), findSplitLength(&real.Core))
 	if err := found.readSource(ctx, from); err != nil {
 		return cmp.Or(loadKeys(ctx, real, from, dir, wall, nil, log), err) // which describes the damage better
 	}
@@ -82,6 +84,15 @@ func loadPrivately(ctx context.Context, real config.Standalone, from volume.Sour
 	}
 	need.keyBytes = max(need.keyBytes, capacity)
 	return need.refuse(memory, fmt.Sprintf("its keys take about %d MiB", need.keyBytes>>20))
+}
+
+// findSplitLength returns the length in bytes above which a new store gets a string in parts.
+func findSplitLength(c *step.Config) int64 {
+	keepsLowLevel := c.Recreated && c.FormerLevel < kv.LevelSites
+	if !c.LongStrings || keepsLowLevel {
+		return math.MaxInt64
+	}
+	return c.MaxValue
 }
 
 var errKeyMemory = errors.New("the memory for keys is full")

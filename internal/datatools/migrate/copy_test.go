@@ -115,7 +115,8 @@ func TestKeysThatAppearLaterAreLeftOutAndReported(t *testing.T) {
 }
 
 func testKeysThatAppearLaterAreLeftOutAndReported(t *testing.T, by method) {
-	source, store := startPair(t, "--databases", "32")
+	t.Parallel()
+	source, store := startRedis(t, "--databases", "32"), startStore(t, embed.RouterConfig{MaxValue: 4 << 20})
 	source.do(0, "MSET k production retyped 1")
 	m := newMigration(t, source.addr, store.addr, by, stringsOnly).start().awaitSync()
 	source.do(20, "SET k test")

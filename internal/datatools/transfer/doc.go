@@ -26,6 +26,8 @@
 //	DS_DUMPS='DIR/*.rdb' go test ./internal/datatools/transfer -run PublicDumps
 //	go test -v ./internal/datatools/transfer -run BackupOfBusyQueues -jobs 1000000
 //
+// With -full, the tests of long strings move 300 MB.
+//
 // # Cost of a backup with ordinary commands
 //
 // The backup holds snapshots of collections and streams in the router, and reads them at its end, so their
@@ -47,6 +49,8 @@
 // # Special cases of a restore
 //
 //   - Keys of up to about 4 MiB and strings of up to 32 MiB are restored regardless of the store's limits.
+//   - If DS FORMAT reports a longer limit for strings than --max-value, a string between the two is loaded like a large
+//     collection, without its zeros. A backup with ordinary commands pins a string whose GET exceeds the budget.
 //   - The comparison with maxmemory estimates the size of a collection. With an allkeys policy the store
 //     evicts keys instead, and the result says how many.
 //   - Function libraries are loaded first, so that no key is written if the store refuses one.

@@ -24,7 +24,11 @@ func (h *dsHandler) format(c *call) {
 }
 
 func appendFormat(b []byte, f *status.Format, resp3 bool) []byte {
-	b = appendMap(b, 5, resp3)
+	fields, hasLimits := 5, f.Level >= kv.LevelSites
+	if hasLimits {
+		fields += 2
+	}
+	b = appendMap(b, fields, resp3)
 	b = appendInt(appendBulkString(b, "level"), int64(f.Level))
 	b = appendInt(appendBulkString(b, "newest"), int64(kv.NewestLevel))
 	b = appendBulkString(appendBulkString(b, "release"), f.Level.Traits().Release)
@@ -32,6 +36,10 @@ func appendFormat(b []byte, f *status.Format, resp3 bool) []byte {
 	b = appendArray(appendBulkString(b, "unmarked"), bits.OnesCount64(f.Unmarked))
 	for left := f.Unmarked; left != 0; left &= left - 1 {
 		b = appendInt(b, int64(bits.TrailingZeros64(left)))
+	}
+	if hasLimits {
+		b = appendInt(appendBulkString(b, "max-value"), f.MaxValue)
+		b = appendInt(appendBulkString(b, "max-string"), f.MaxString)
 	}
 	return b
 }

@@ -78,6 +78,7 @@ func totalBudget(memory int64) int64 {
 // resolveBudgets makes the budgets fit the largest value and the largest script.
 func (r *Router) resolveBudgets(f *validator) {
 	c := &r.Core
+	c.LongStrings = f.text["max-value"] == auto
 	c.TotalBytes = totalBudget(f.budgetMemory())
 	if r.largeBudget < c.MaxValue && f.text["large-budget"] != auto {
 		f.add("large-budget", "%s is below --max-value (%s): raise it, so that every value fits",

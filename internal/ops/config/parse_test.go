@@ -30,7 +30,7 @@ func TestRouterDefaults(t *testing.T) {
 	require.NoError(t, err)
 	want := step.DefaultConfig()
 	want.Geometry, want.TableBudget = placement.New(3, 1, 16), memoryLimit()/4
-	want.MaxValue = min(memoryLimit()/32, 32<<20)
+	want.MaxValue, want.LongStrings = min(memoryLimit()/32, 32<<20), true
 	want.Trees.CacheBytes = int(min(memoryLimit()/8, 1<<30))
 	want.HotBytes = min(memoryLimit()/32, 64<<20)
 	want.TxnBytes = min(memoryLimit()/2, 1<<30)
@@ -288,4 +288,10 @@ func TestAutomaticTransactionBudget(t *testing.T) {
 			t.Errorf("with %d bytes of memory, the budget is %d, want %d; error %v", memory, r.Core.TxnBytes, want, err)
 		}
 	}
+}
+
+func TestExplicitMaxValueLimitsStrings(t *testing.T) {
+	r, err := router(t, "--max-value=32MiB")
+	require.NoError(t, err)
+	require.Equal(t, r.Core.LongStrings, false)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/datatools/psync"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
+	"github.com/distributedstorage/ds/internal/kv/rdb"
 )
 
 // follower copies a source by its replication streams. It outlives the connections to the source. One
@@ -293,6 +294,10 @@ func (f *follower) applyWrite(n *node, st *stream, words []string) error {
 	t.emptiedRoot = n.emptiedRoot()
 	t.dropsProducers = f.store.lacksProducers
 	ops := t.translate(words)
+	if name := rdb.FindUnsupportedType(words); name != "" {
+		ops = []operation{t.onKey(modifies, words...)}
+		ops[0].refusal = typeReason + name
+	}
 	if ops == nil {
 		keys, err := n.keysOf(words)
 		if err != nil {

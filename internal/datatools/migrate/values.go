@@ -10,6 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/datatools/scratch"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/rdb"
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
 
@@ -52,7 +53,7 @@ func (s *storeFacts) admit(r *record) {
 	switch r.Type = t; {
 	case r.kind == "":
 	case !supported:
-		r.leftOut = typeReason + r.kind
+		r.leftOut = typeReason + rdb.DescribeType(r.kind)
 	case s.refusalOfType(t) != "":
 		r.leftOut = s.refusalOfType(t)
 	case r.db >= s.databases:

@@ -13,6 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/datatools/aof"
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
+	"github.com/distributedstorage/ds/internal/kv/rdb"
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
 
@@ -115,7 +116,10 @@ func (r *replay) dropOmitted(commands [][]string) (kept [][]string) {
 func (r *replay) runBatch(c *respclient.Conn, batch [][]string) error {
 	var sent [][]string
 	for _, words := range batch {
-		switch name := strings.ToUpper(words[0]); {
+		name, unsupportedType := strings.ToUpper(words[0]), rdb.FindUnsupportedType(words)
+		switch {
+		case unsupportedType != "":
+			return fmt.Errorf("the key %.60q has the type %s, which the store does not support", words[1], unsupportedType)
 		case readsClock(name, words[1:]):
 			return fmt.Errorf("%s can't be replayed, because its effect depends on the time", nameCommand(words))
 		case name == "XADD" || name == "XTRIM":

@@ -19,6 +19,7 @@ type keyType struct {
 const (
 	typeModuleRC   = 6 // has no length and no markers, so it cannot be skipped
 	typeModule     = 7
+	typeArray      = 28
 	lastSharedType = 21 // highest type code on which Redis and Valkey agree
 )
 
@@ -58,7 +59,7 @@ var types = map[byte]keyType{
 }
 
 // unreadableTypes names the types of Redis that can neither be read nor skipped.
-var unreadableTypes = map[byte]string{28: "an array", 29: templateHash, 30: templateHash, 31: templateHash, 32: templateHash}
+var unreadableTypes = map[byte]string{typeArray: "an array", 29: templateHash, 30: templateHash, 31: templateHash, 32: templateHash}
 
 const templateHash = "a hash with a template"
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc64"
+	"math"
 	"slices"
 	"strconv"
 )
@@ -32,6 +33,7 @@ type decoder struct {
 	discarded []byte
 	pace      Pace   // may be nil
 	maxString uint64 // bytes
+	maxFilter uint64 // bytes of all layers of a Bloom filter
 }
 
 func (s *decoder) fail(format string, args ...any) {
@@ -149,6 +151,18 @@ func (s *decoder) readString() (int64, Source) {
 		s.fail("a string has an unknown encoding (%d)", n)
 	}
 	return int64(len(b)), bytes.NewReader(b)
+}
+
+// readLongString is readString for a field of a module, to which Redis' limit for strings does not apply.
+func (s *decoder) readLongString() (int64, Source) {
+	defer s.liftStringLimit()()
+	return s.readString()
+}
+
+func (s *decoder) liftStringLimit() (restore func()) {
+	usual := s.maxString
+	s.maxString = math.MaxInt64
+	return func() { s.maxString = usual }
 }
 
 // readBytes reads a whole string into buf, which it overwrites.

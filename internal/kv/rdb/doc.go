@@ -1,8 +1,8 @@
 // Package rdb implements RDB, the format of Redis' dump files and of the payloads of DUMP and FUNCTION DUMP.
 //
-// It reads every encoding of Redis and Valkey, except the values of modules other than JSON. It writes the
-// oldest encoding that can hold a value. Values are streamed, one member at a time, and a length that the
-// input declares causes no allocation until the bytes arrive.
+// It reads every encoding of Redis and Valkey, except the values of modules other than JSON and Redis' Bloom
+// filters. It writes the oldest encoding that can hold a value. Values are streamed, one member at a time, and a
+// length that the input declares causes no allocation until the bytes arrive.
 //
 // Rejected: github.com/hdt3213/rdb, which allocates any length that a corrupt file declares, verifies no
 // checksum, and holds each value in memory.

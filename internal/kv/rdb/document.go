@@ -19,6 +19,8 @@ const (
 var moduleTypes = map[uint64]keyType{
 	documentAsText: {layout: "m", kind: kv.TypeJSON, read: (*memberDecoder).readTextDocument},
 	documentAsCBOR: {layout: "m", kind: kv.TypeJSON, read: (*memberDecoder).readCBORDocument},
+
+	filterWithGrowth: {layout: "m", kind: kv.TypeBloom, read: (*memberDecoder).readFilter},
 }
 
 // OneMember returns the Members of a document.

@@ -28,6 +28,8 @@ type memberDecoder struct {
 
 	stream  streamState
 	summary *producerSummary // from an auxiliary field before the key, or nil
+	filter  filterState
+	spill   Spill
 }
 
 // entriesPerMember returns how many entries of a packed encoding make one member.
@@ -47,7 +49,7 @@ func (d *Reader) beginValue(t keyType) {
 		return
 	}
 	r.Type, r.Len, r.Members, r.FieldsExpire = t.kind, -1, m.readAll, t.fieldsExpire
-	m.decoder, m.unread, m.minExpiry = &d.decoder, 1, 0
+	m.decoder, m.spill, m.unread, m.minExpiry = &d.decoder, d.Spill, 1, 0
 	m.member = Member{Name: m.member.Name[:0], Value: m.member.Value[:0]}
 	if t.kind == kv.TypeStream {
 		m.keyType = t

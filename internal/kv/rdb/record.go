@@ -19,7 +19,8 @@ type Record struct {
 	Size  int64  // bytes of Value
 	Value Source // must be read before the next record, and not beyond Size
 
-	// A collection has these fields. So has a JSON document, whose only member has its text as the Name.
+	// A collection has these fields. So has a JSON document, whose only member has its text as the Name, and a
+	// Bloom filter, whose members are its chunks.
 	Len          int64   // number of members; -1 if the encoding does not state it in advance
 	Members      Members // may be called once, before the next record
 	FieldsExpire bool    // it is a hash whose members may have an expiry
@@ -32,7 +33,7 @@ type Members func(visit func(*Member) error) error
 // Member is an element of a list, a field of a hash, a member of a set or a sorted set, or a row of a stream.
 type Member struct {
 	Name   []byte
-	Value  []byte  // of a hash field
+	Value  []byte  // of a hash field, or of a chunk
 	Score  float64 // in a sorted set
 	Expiry int64   // of a hash field, in Unix milliseconds; 0 = none
 	Row    Row     // of a stream, which has none of the other fields

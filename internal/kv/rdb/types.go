@@ -116,6 +116,7 @@ func matchingParen(f layout, i int) int {
 
 // skipModule skips a module's tagged fields, up to the end marker.
 func (d *decoder) skipModule() {
+	defer d.liftStringLimit()()
 	parts := [...]layout{1: "l", 2: "l", 3: "f", 4: "e", 5: "s"}
 	for d.err == nil {
 		switch n := d.readCount(); {

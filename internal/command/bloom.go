@@ -41,7 +41,7 @@ func onOneItem(handler func(*Record, [][]byte, *Env) Reply) func(*Record, [][]by
 func booleanReply(b bool) Reply { return Reply{Kind: Bool, N: BoolToInt(b)} }
 
 func bloomReserve(r *Record, args [][]byte, e *Env) Reply {
-	request, problem := parseReserve(args)
+	request, problem := parseReserve(args, e.defaultFilterPlan())
 	f := r.openFilter(e)
 	switch {
 	case problem != "":
@@ -59,7 +59,7 @@ func bloomReserve(r *Record, args [][]byte, e *Env) Reply {
 }
 
 func bloomInsert(r *Record, args [][]byte, e *Env) Reply {
-	request, problem := parseInsert(args)
+	request, problem := parseInsert(args, e.defaultFilterPlan())
 	if problem != "" {
 		return errorReply(problem)
 	}
@@ -67,7 +67,7 @@ func bloomInsert(r *Record, args [][]byte, e *Env) Reply {
 }
 
 func bloomAdd(r *Record, items [][]byte, e *Env) Reply {
-	return r.addToFilter(filterRequest{plan: bloom.DefaultPlan(), items: items}, e)
+	return r.addToFilter(filterRequest{plan: e.defaultFilterPlan(), items: items}, e)
 }
 
 // addToFilter creates the filter if necessary, and adds the items.

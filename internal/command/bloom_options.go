@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -14,13 +15,15 @@ type filterRequest struct {
 	items     [][]byte
 }
 
+func (e *Env) defaultFilterPlan() bloom.Plan { return cmp.Or(e.FilterPlan, bloom.DefaultPlan()) }
+
 // parseReserve parses the arguments of BF.RESERVE after the key. Like Redis, it ignores unknown words.
-func parseReserve(args [][]byte) (request filterRequest, problem string) {
+func parseReserve(args [][]byte, plan bloom.Plan) (request filterRequest, problem string) {
 	const maxArgs = 5
 	if len(args) > maxArgs {
 		return request, ArityError("bf.reserve")
 	}
-	plan, options := bloom.DefaultPlan(), args[2:]
+	options := args[2:]
 	problem = parseFilterRate(args[0], &plan)
 	if problem == "" {
 		problem = parseFilterCapacity(args[1], &plan)
@@ -55,8 +58,8 @@ var insertOptions = []struct {
 }
 
 // parseInsert parses the arguments of BF.INSERT after the key.
-func parseInsert(args [][]byte) (request filterRequest, problem string) {
-	request.plan = bloom.DefaultPlan()
+func parseInsert(args [][]byte, defaults bloom.Plan) (request filterRequest, problem string) {
+	request.plan = defaults
 	for ; len(args) > 1 && problem == ""; args = args[1:] {
 		switch {
 		case EqualFold(args[0], "items"):
@@ -115,7 +118,6 @@ func parseFilterCapacity(arg []byte, plan *bloom.Plan) (problem string) {
 	return ""
 }
 
-// parseFilterGrowth takes 0 for NONSCALING.
 func parseFilterGrowth(arg []byte, plan *bloom.Plan) (problem string) {
 	growth, ok := ParseInt(arg)
 	switch {
@@ -123,8 +125,6 @@ func parseFilterGrowth(arg []byte, plan *bloom.Plan) (problem string) {
 		return "ERR bad expansion"
 	case growth < 0 || growth > bloom.MaxGrowth:
 		return fmt.Sprintf("ERR expansion must be in the range [0, %d]", bloom.MaxGrowth)
-	case growth == 0:
-		plan.Options = bloom.NonScaling
 	}
 	plan.Growth = uint32(growth)
 	return ""

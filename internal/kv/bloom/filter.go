@@ -67,8 +67,11 @@ type Plan struct {
 // DefaultPlan returns the plan of a filter that BF.ADD creates.
 func DefaultPlan() Plan { return Plan{Settings{Scaling, 2}, 100, 0.01} }
 
-// New returns an empty filter with one layer.
+// New returns an empty filter with one layer. With a growth of 0 it does not scale.
 func New(p Plan) (Filter, error) {
+	if p.Growth == 0 {
+		p.Options = NonScaling
+	}
 	rate := min(p.Rate, maxRate)
 	if p.Options == Scaling {
 		rate /= 2 // the rates of all layers add up to p.Rate

@@ -26,7 +26,9 @@ type value struct {
 	isSize bool   // CONFIG SET takes a unit
 }
 
-type integer interface{ ~uint8 | ~uint16 | int | int64 }
+type integer interface {
+	~uint8 | ~uint16 | uint32 | uint64 | int | int64
+}
 
 // ranged returns an integer from low to high, which CONFIG shows without a unit. read converts a flag's text,
 // and want describes a valid one.

@@ -38,6 +38,10 @@ func unlistedCases(t *testing.T) map[string]unlistedCase {
 		"script-operations": {value: "5000", applied: func(r Router) bool { return r.Script.Steps == 5000 }},
 		"script-bytes":      {value: "2MiB", applied: func(r Router) bool { return r.Script.Bytes == 2<<20 }},
 
+		"bf-error-rate":       {value: "0.001", applied: func(r Router) bool { return r.Core.FilterPlan.Rate == 0.001 }},
+		"bf-initial-size":     {value: "7", applied: func(r Router) bool { return r.Core.FilterPlan.Capacity == 7 }},
+		"bf-expansion-factor": {value: "0", applied: func(r Router) bool { return r.Core.FilterPlan.Growth == 0 }},
+
 		"acl-pubsub-default":        {value: "allchannels", applied: func(r Router) bool { return applyToUsers(r).AllChannels }},
 		"acllog-max-len":            {value: "1", applied: func(r Router) bool { return countLoggedDenials(r) == 1 }},
 		"latency-monitor-threshold": {value: "7", applied: func(r Router) bool { return r.LatencyMillis == 7 }},

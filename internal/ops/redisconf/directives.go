@@ -57,7 +57,7 @@ var unneeded = []group{
 		active-expire-effort jemalloc-bg-thread disable-thp hz dynamic-hz lfu-log-factor lfu-decay-time
 		maxmemory-eviction-tenacity lazyexpire-* key-memory-histograms hash-seed hash-*-template-*
 		array-slice-size array-sparse-*`},
-	{"the store has no modules", "search-* ts-* bf-* cf-* vset-*"},
+	{"the store has no modules", "search-* ts-* cf-* vset-*"},
 	{"a new stream keeps 100 IDs of each producer for 100 s, until XCFGSET changes that", "stream-idmp-*"},
 	{"the store has no BACKUP command", "backupdirname backup-sealed-ttl"},
 	{"the router's memory budgets limit the memory of clients", `client-output-buffer-limit client-query-buffer-limit

@@ -11,7 +11,7 @@ import (
 // the store lacks. The import refuses data that needs those. Any other module may restrict access, so it
 // prevents the start.
 var bundledModules = map[string]string{
-	"redisbloom.so": "BF.*, CF.*, CMS.*, TDIGEST.* and TOPK.*", "redisearch.so": "FT.*", "rejson.so": "", "redistimeseries.so": "TS.*",
+	"redisbloom.so": "CF.*, CMS.*, TDIGEST.* and TOPK.*", "redisearch.so": "FT.*", "rejson.so": "", "redistimeseries.so": "TS.*",
 }
 
 func loadsBundledModule(d Directive) bool {
@@ -29,6 +29,29 @@ func (t *Translation) skipBundledModule(d Directive) error {
 	file := path.Base(d.Args[0])
 	if lacked := bundledModules[file]; lacked != "" {
 		t.Notes = append(t.Notes, fmt.Sprintf("%s: %s is not loaded: the store lacks the commands %s", d.origin(), file, lacked))
+	}
+	if file == "redisbloom.so" {
+		return t.addBloomArguments(d)
+	}
+	return nil
+}
+
+// bloomArguments has the flag for each argument of RedisBloom that affects Bloom filters.
+var bloomArguments = map[string]string{
+	"error_rate": "bf-error-rate", "initial_size": "bf-initial-size",
+	"bf-error-rate": "bf-error-rate", "bf-initial-size": "bf-initial-size", "bf-expansion-factor": "bf-expansion-factor",
+}
+
+func (t *Translation) addBloomArguments(d Directive) error {
+	for i, word := range d.Args {
+		flag := bloomArguments[strings.ToLower(word)]
+		if flag == "" {
+			continue
+		}
+		if i+1 == len(d.Args) {
+			return fmt.Errorf("the argument %s needs a value", word)
+		}
+		t.setFlag(d, flag, d.Args[i+1])
 	}
 	return nil
 }

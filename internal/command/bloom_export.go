@@ -1,0 +1,94 @@
+package command
+
+import (
+	"bytes"
+	"errors"
+	"iter"
+
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/bloom"
+	"github.com/distributedstorage/ds/internal/kv/rdb"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+// This file converts between a Bloom filter and the chunks of an rdb.Record, for DUMP, RESTORE, DS SNAPSHOT and
+// the archive. The cost depends on the stored pieces, and not on the filter's size.
+
+// errStopped ends a visit whose iterator has been stopped.
+var errStopped = errors.New("the iteration has stopped")
+
+// listChunks returns the header and the bits. It returns nothing if the page of the header is missing.
+func (f *filter) listChunks() iter.Seq[rdb.Member] {
+	return func(yield func(rdb.Member) bool) {
+		if !f.hasLayers() || !yield(*rdb.HeaderChunk(&f.Filter)) {
+			return
+		}
+		_ = visitChunks(&f.Filter, f.bits.c, 0, f.bits.c.Len(0), func(m *rdb.Member) error {
+			if !yield(*m) {
+				return errStopped
+			}
+			return nil
+		})
+	}
+}
+
+// visitChunks visits the bits of the pieces with the ranks [from, to). Only visit can fail.
+func visitChunks(f *bloom.Filter, c *tree.Collection, from, to int, visit func(*rdb.Member) error) error {
+	chunks := rdb.NewChunker(f, rdb.SparseChunks, visit)
+	for it := range c.Items(0, from, to) {
+		if err := chunks.Add(uint64(pieceOffset(it)), it.Value); err != nil {
+			return err
+		}
+	}
+	return chunks.Flush()
+}
+
+// piecesPerRow is the number of pieces in a row of a snapshot.
+const piecesPerRow = 256
+
+// snapshot returns the Range of DS SNAPSHOT. A row has the cursors and the bytes of some chunks, and the first row
+// those of the header.
+func (f *filter) snapshot() Range {
+	layout := f.Filter
+	rows := func(c *tree.Collection, from, to int) iter.Seq[[][]byte] {
+		return func(yield func([][]byte) bool) {
+			for rank := from; rank < to && yield(readSnapshotRow(&layout, c, rank)); {
+				rank++
+			}
+		}
+	}
+	return Range{Kind: Array, To: 1 + (f.bits.c.Len(0)+piecesPerRow-1)/piecesPerRow, Rows: rows}
+}
+
+func readSnapshotRow(f *bloom.Filter, c *tree.Collection, rank int) (row [][]byte) {
+	add := func(m *rdb.Member) error {
+		row = append(row, bytes.Clone(m.Name), bytes.Clone(m.Value))
+		return nil
+	}
+	if rank == 0 {
+		_ = add(rdb.HeaderChunk(f))
+	} else {
+		_ = visitChunks(f, c, (rank-1)*piecesPerRow, min(rank*piecesPerRow, c.Len(0)), add)
+	}
+	return row
+}
+
+// buildFilter is buildValue for a Bloom filter.
+func (r *Record) buildFilter(chunks rdb.Members, e *Env) (commit func(), err error) {
+	if e.Level < kv.LevelSites {
+		return nil, errLowFormat
+	}
+	f := readFilter(e.newCollection(), e)
+	begin := func(layout *bloom.Filter) error {
+		f.create(*layout)
+		return nil
+	}
+	err = rdb.VisitFilter(chunks, begin, func(offset uint64, bits []byte) error {
+		f.bits.writeAt(bits, int(offset))
+		return nil
+	})
+	return func() {
+		r.Expiry = 0
+		r.saveFilter(f)
+	}, err
+}

@@ -1,6 +1,7 @@
 package standalone
 
 import (
+	"encoding/base64"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,7 +10,10 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/bloom"
+	"github.com/distributedstorage/ds/internal/kv/rdb"
 	"github.com/distributedstorage/ds/internal/standalone/volume"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
@@ -33,6 +37,11 @@ func TestRestoreWithoutTheJournalOpensNoPort(t *testing.T) {
 
 // A restore must not show JSON to the applications of an upgraded store, nor end its downgrades.
 func TestImportKeepsTheFormatLevel(t *testing.T) {
+	filter, err := bloom.New(bloom.DefaultPlan())
+	require.NoError(t, err)
+	chunks := dump.MemberList{*rdb.HeaderChunk(&filter)}
+	payload, err := rdb.EncodePayload(&rdb.Record{Type: kv.TypeBloom, Members: chunks.Members}, func(int) {})
+	require.NoError(t, err)
 	for _, level := range []kv.FormatLevel{kv.LevelStrings, kv.LevelDocuments, kv.NewestLevel} {
 		lacksJSON := level < kv.LevelDocuments
 		v := sampleVolume{t, t.TempDir()}
@@ -46,6 +55,9 @@ func TestImportKeepsTheFormatLevel(t *testing.T) {
 			require.Equal(t, reply.IsError(), lacksJSON)
 			require.Equal(t, s.store.Report(t.Context(), false).Format.Level, int(level))
 			require.Equal(t, s.call("GET", "k").Text, "v")
+			reply, err = s.conn.Ask("RESTORE", "f", "0", string(payload), "REPLACE")
+			require.NoError(t, err)
+			require.Equal(t, reply.HasCode("UPGRADE"), level < kv.LevelSites)
 			s.writeDump()
 		}
 		require.NoError(t, v.run(check))
@@ -55,6 +67,14 @@ func TestImportKeepsTheFormatLevel(t *testing.T) {
 		if lacksJSON {
 			documents := volume.Source{Name: require.WriteTempFile(t, `{"key":"j","type":"ReJSON-RL","value":"1"}`)}
 			require.ErrorContains(t, store.Load(t.Context(), documents, t.TempDir()), "dsctl upgrade-format")
+		}
+		if level < kv.LevelSites {
+			header := base64.StdEncoding.EncodeToString(filter.AppendHeader(nil))
+			lines := require.WriteTempFile(t, `{"key":"f","type":"MBbloom--","value":[["1",{"base64":"`+header+`"}]]}`)
+			log := require.WriteTempFile(t, "*3\r\n$6\r\nBF.ADD\r\n$1\r\nf\r\n$1\r\nx\r\n")
+			for _, filters := range []volume.Source{{Name: lines}, {Name: log, AppendOnly: []string{log}}} {
+				require.ErrorContains(t, store.Load(t.Context(), filters, t.TempDir()), "Bloom filters: that needs release 0.6.0, and dsctl upgrade-format")
+			}
 		}
 		require.NoError(t, store.Load(t.Context(), volume.Source{Name: v.glob("dump.rdb")[0]}, restored.dir))
 		require.NoError(t, restored.run(check))

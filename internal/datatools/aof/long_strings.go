@@ -20,6 +20,10 @@ import (
 // maxPartBytes limits the value of a command that writes a part.
 const maxPartBytes = 1 << 20
 
+// maxChunkBytes limits a chunk of a Bloom filter, which is split like a string. Those of a rewrite can exceed any
+// limit of the store.
+const maxChunkBytes = 256 << 10
+
 // skippedValue is a word that was left in the file.
 type skippedValue struct {
 	command, word int // indexes
@@ -43,6 +47,7 @@ const (
 	intoEmpty placement = iota // parts that are zero can be left out
 	overOld
 	atEnd
+	intoFilter
 )
 
 // isLongString reports whether the next word of a command, which has this size, writes a string of more than
@@ -54,6 +59,9 @@ func (r *Reader) isLongString(before []string, size int64) bool {
 	}
 	if index == 3 && isRestore(before[0]) {
 		return r.isLongPayload(size)
+	}
+	if index == 3 && strings.EqualFold(before[0], dump.LoadChunk) {
+		return size > maxChunkBytes
 	}
 	if size <= r.maxValue {
 		return false
@@ -106,6 +114,10 @@ func (r *Reader) planSteps(commands [][]string) (steps []step, err error) {
 			case name == "SETRANGE": // the store refuses the first step if the offset is invalid
 				parts.placement = overOld
 				parts.offset, _ = strconv.ParseInt(words[2], 10, 64)
+			case name == dump.LoadChunk: // an empty chunk may be invalid, so only the parts run
+				cursor, _ := strconv.ParseInt(words[2], 10, 64)
+				parts.placement, parts.offset = intoFilter, cursor-1-v.Size()
+				steps = steps[:at]
 			case isRestore(name):
 				value, err := rdb.OpenStringPayload(dump.RDBSource{Reader: bufio.NewReader(v)})
 				if err != nil {
@@ -172,6 +184,9 @@ func (r *Reader) takeStep() (commands [][]string, err error) {
 
 // readPart returns the command for the next part that must be written.
 func (s *step) readPart(partBytes int64) ([]string, error) {
+	if s.placement == intoFilter {
+		partBytes = min(partBytes, maxChunkBytes)
+	}
 	buf := make([]byte, partBytes)
 	for {
 		part, offset := buf[:min(partBytes, s.left)], s.offset
@@ -182,6 +197,9 @@ func (s *step) readPart(partBytes int64) ([]string, error) {
 		s.left -= int64(len(part))
 		if s.placement == atEnd {
 			return []string{"APPEND", s.key, string(part)}, nil
+		}
+		if s.placement == intoFilter {
+			return []string{dump.LoadChunk, s.key, strconv.FormatInt(s.offset+1, 10), string(part)}, nil
 		}
 		if s.placement == overOld || s.left == 0 || bytes.Count(part, []byte{0}) < len(part) {
 			return []string{"SETRANGE", s.key, strconv.FormatInt(offset, 10), string(part)}, nil

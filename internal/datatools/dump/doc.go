@@ -39,7 +39,18 @@
 // # Documents in RDB
 //
 // A document is a value of the module type ReJSON-RL. Encoding 3 (text) is read and written, and encoding 4
-// (CBOR) is read. The others count as unsupported. Nothing else in a written dump needs a module.
+// (CBOR) is read. The others count as unsupported.
+//
+// # Bloom filters
+//
+// A filter is a collection of the chunks that BF.LOADCHUNK takes: first the header, and then the bits by ascending
+// offset. Those that are left out are zero. In JSON Lines its type is MBbloom--, and each chunk is a pair:
+//
+//	[["1",{"base64":HEADER}],["145",{"base64":BYTES}],…]
+//
+// In RDB it is a value of the module type MBbloom--, in encoding 4. A large layer that is nearly empty is written
+// with LZF. A reader keeps all layers but the last in a temporary file, because the header describes them all.
+// Apart from documents and filters, nothing in a written dump needs a module.
 //
 // # Commands
 //

@@ -115,7 +115,8 @@ func (j *jsonReader) readMember(s *jsonScanner) (err error) {
 	if c, err := s.peek(); err != nil {
 		return err
 	} else if c != '[' {
-		return errors.New(`a hash has the form [["field","value"],…], and a zset [["member",1.5],…]`)
+		return errors.New(`a hash has the form [["field","value"],…], and a zset [["member",1.5],…]; ` +
+			`a Bloom filter has [["cursor","chunk"],…]`)
 	}
 	_, _ = s.r.Discard(1)
 	if m.Name, err = j.readText(s, m.Name); err != nil {
@@ -124,7 +125,7 @@ func (j *jsonReader) readMember(s *jsonScanner) (err error) {
 	if _, err = s.expect(","); err != nil {
 		return err
 	}
-	if j.record.Type == kv.TypeHash {
+	if j.record.Type != kv.TypeSortedSet {
 		err = j.readFieldValue(s, m)
 	} else {
 		m.Score, err = j.readScore(s)

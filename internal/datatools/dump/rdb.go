@@ -33,8 +33,15 @@ type rdbReader struct {
 }
 
 func newRDBReader(file *bufio.Reader) (Reader, error) {
-	r, err := rdb.NewReader(RDBSource{file})
+	r, err := OpenRDB(file)
 	return &rdbReader{Reader: r, file: file}, err
+}
+
+// OpenRDB is rdb.NewReader with a spill in the temporary directory.
+func OpenRDB(file *bufio.Reader) (*rdb.Reader, error) {
+	r, err := rdb.NewReader(RDBSource{file})
+	r.Spill = new(spill)
+	return r, err
 }
 
 // Next implements Reader.
@@ -82,8 +89,8 @@ type RDBWriter struct {
 	spill *spill
 }
 
-// NewRDB returns a Writer of a dump that declares a version. It buffers each large stream in a temporary file
-// in dir; "" selects the temporary directory.
+// NewRDB returns a Writer of a dump that declares a version. It buffers each large stream, and each compressed layer
+// of a Bloom filter, in a temporary file in dir; "" selects the temporary directory.
 func NewRDB(w io.Writer, version int, dir string) RDBWriter {
 	s := &spill{dir: dir}
 	return RDBWriter{rdb.NewWriter(w, s, version, time.Now().Unix()), s}

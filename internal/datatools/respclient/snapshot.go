@@ -22,7 +22,7 @@ type Snapshot struct {
 	dump.Record    // without Members
 	id             string
 	wordsPerMember int64
-	items          int64  // that the store sends: the members, or the pieces of a document or a string
+	items          int64  // that the store sends: members, pieces of a document or a string, or rows of a filter
 	text           []byte // the pieces so far
 }
 
@@ -47,6 +47,9 @@ func ParseSnapshot(db int, key string, taken respcodec.Reply) (*Snapshot, error)
 	}
 	if dump.ShapeOf(t) == dump.Whole {
 		s.Len = 1
+	}
+	if t == kv.TypeBloom {
+		s.wordsPerMember = 1 // a row of chunks
 	}
 	return s, nil
 }
@@ -126,11 +129,34 @@ type memberReader struct {
 }
 
 func (in *memberReader) readSlice(s *Snapshot, n int64, visit func(*dump.Member) error) (err error) {
+	if s.Type == kv.TypeBloom {
+		return in.readChunks(n, visit)
+	}
 	for ; n > 0 && err == nil; n-- {
 		err = in.readMember(s)
 		isSkipped := err == nil && s.Type == kv.TypeStream && in.member.Row.Kind() == rdb.RowSkip
 		if err == nil && !isSkipped {
 			err = visit(&in.member)
+		}
+	}
+	return err
+}
+
+// readChunks reads rows of a Bloom filter. Each has the cursors and the bytes of any number of chunks.
+func (in *memberReader) readChunks(rows int64, visit func(*dump.Member) error) (err error) {
+	m := &in.member
+	*m = dump.Member{Name: m.Name, Value: m.Value}
+	for ; rows > 0 && err == nil; rows-- {
+		var header respcodec.Reply
+		header, err = in.ReadHeader()
+		for chunks := header.N / 2; chunks > 0 && err == nil; chunks-- {
+			m.Name, err = in.readWord(m.Name)
+			if err == nil {
+				m.Value, err = in.readWord(m.Value)
+			}
+			if err == nil {
+				err = visit(m)
+			}
 		}
 	}
 	return err

@@ -102,6 +102,9 @@ func (l *Load) Add(words []string, members int) error {
 	}
 	l.begun, l.expiries = true, nil
 	replies, err := l.exec(commands...)
+	if refusal, _ := errors.AsType[respcodec.Refusal](err); l.kind == kv.TypeBloom && refusal == "ERR not found" {
+		return ErrDisturbed
+	}
 	if err != nil {
 		return err
 	}
@@ -109,7 +112,9 @@ func (l *Load) Add(words []string, members int) error {
 	if l.members += expected; l.kind == kv.TypeList {
 		expected = l.members
 	}
-	if replies[len(replies)-2].N != expected && l.kind != kv.TypeStream { // DS XLOAD checks the order of the IDs
+	// DS XLOAD checks the order of the IDs, and BF.LOADCHUNK that the filter exists.
+	checksItself := l.kind == kv.TypeStream || l.kind == kv.TypeBloom
+	if replies[len(replies)-2].N != expected && !checksItself {
 		return ErrDisturbed
 	}
 	return nil

@@ -14,7 +14,6 @@ import (
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/kv/rdb"
-	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
 
 // replayBytes limits a pipeline of replayed commands, beside pageKeys.
@@ -130,9 +129,13 @@ func (r *replay) runBatch(c *respclient.Conn, batch [][]string) error {
 		}
 	}
 	replies, err := c.Do(new(respclient.Pipeline).AddAll(sent))
-	if i := slices.IndexFunc(replies, respcodec.Reply.IsError); i >= 0 {
-		refusal := fmt.Errorf("the store refuses %s: %w", nameCommand(sent[i]), replies[i].Err())
-		if strings.Contains(replies[i].Text, "--max-value") {
+	for i, reply := range replies {
+		cause := findReplayError(sent[i], reply)
+		if cause == nil {
+			continue
+		}
+		refusal := fmt.Errorf("the store refuses %s: %w", nameCommand(sent[i]), cause)
+		if strings.Contains(reply.Text, "--max-value") {
 			return addRemedy(refusal, r.limits)
 		}
 		return refusal

@@ -53,7 +53,7 @@ func (c *collectionLoader) put(e entry, r *dump.Record) (err error) {
 	var heldMembers int
 	var load *staging.Load
 	add := func(words []string, n int) (err error) {
-		if load == nil && (held == nil || words[0] != held[0][0] && len(held) < maxHeldCommands) {
+		if load == nil && c.mayHold(held, words) {
 			held, heldMembers = append(held, slices.Clone(words)), heldMembers+n
 			return nil
 		}
@@ -78,7 +78,9 @@ func (c *collectionLoader) put(e entry, r *dump.Record) (err error) {
 		if evicted = c.isEviction(err); evicted {
 			return nil
 		}
-		if added += int64(n); added >= minProgressMembers && report != nil {
+		added += int64(n)
+		showsProgress := report != nil && r.Type != kv.TypeBloom // whose first command counts all its items
+		if showsProgress && added >= minProgressMembers {
 			report(added, total)
 		}
 		return err
@@ -104,6 +106,17 @@ func (c *collectionLoader) put(e entry, r *dump.Record) (err error) {
 		load.Abandon()
 	}
 	return err
+}
+
+// mayHold reports whether a command belongs to the first batch of its collection.
+func (c *collectionLoader) mayHold(held [][]string, words []string) bool {
+	switch {
+	case held == nil:
+		return true
+	case words[0] == dump.LoadChunk: // the header and each layer need a command
+		return int64(measureCommands(held)+measureCommands([][]string{words})) <= c.batch.Bytes
+	}
+	return words[0] != held[0][0] && len(held) < maxHeldCommands
 }
 
 // putSmall writes a collection in one transaction.

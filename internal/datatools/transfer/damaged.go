@@ -8,6 +8,8 @@ import (
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/bloom"
+	"github.com/distributedstorage/ds/internal/kv/rdb"
 )
 
 // This file leaves damaged keys out of a backup.
@@ -59,14 +61,30 @@ func (s *spool) putOrPad(r dump.Record, fromScan bool) error {
 		if describeDamage(err) == "" {
 			return err
 		}
+		damage, err = err, nil
+		if r.Type == kv.TypeBloom {
+			return padFilter(left == r.Len, visit)
+		}
 		var empty dump.Member
-		for damage, err = err, nil; left > 0 && err == nil; left-- {
+		for ; left > 0 && err == nil; left-- {
 			err = visit(&empty)
 		}
 		return err
 	}
 	err := s.put(&r, fromScan)
 	return cmp.Or(err, damage)
+}
+
+// padFilter completes a Bloom filter, which needs only a header.
+func padFilter(lacksHeader bool, visit func(*dump.Member) error) error {
+	if !lacksHeader {
+		return nil
+	}
+	f, err := bloom.New(bloom.DefaultPlan())
+	if err != nil {
+		return err
+	}
+	return visit(rdb.HeaderChunk(&f))
 }
 
 // listDamaged returns the damaged keys, sorted by database and name.

@@ -55,6 +55,11 @@ func TestBackupLeavesOutCorruptKeys(t *testing.T) {
 		}
 		run(t, db, "XADD stream * f "+value)
 	}
+	run(t, db, "BF.RESERVE filter 0.01 500000")
+	bits := strings.Repeat("x", 1<<18) + marker + strings.Repeat("x", 1<<18)
+	require.NoError(t, db.BFLoadChunk(t.Context(), "filter", int64(len(bits)+1), bits).Err())
+	run(t, db, "BF.RESERVE whole 0.01 5000000")
+	require.NoError(t, db.BFLoadChunk(t.Context(), "whole", int64(7*len(bits)+1), strings.Repeat(bits, 7)).Err())
 	run(t, db, "SET intact v", "RPUSH intact:medium"+medium, "RPUSH intact:large"+large+large+large)
 	corruptEverywhere(t, c, marker)
 	db = connect(t, c)
@@ -75,7 +80,7 @@ func TestBackupLeavesOutCorruptKeys(t *testing.T) {
 	for _, k := range res.Damaged {
 		names = append(names, k.Name())
 	}
-	if got := fmt.Sprintf("%q", names); got != `["large" "medium" "stream" "string" "\xffsmall"]` || res.Keys != 4 || res.ApartAs != "" {
+	if got := fmt.Sprintf("%q", names); got != `["filter" "large" "medium" "stream" "string" "whole" "\xffsmall"]` || res.Keys != 4 || res.ApartAs != "" {
 		t.Fatalf("%+v", res)
 	}
 	for _, name := range names {

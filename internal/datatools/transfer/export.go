@@ -85,12 +85,13 @@ func spoolSource(ctx context.Context, from Source, dir string, o Options) (*spoo
 	}
 	in, buffer := &input{Options: o, source: from}, staging.NewBuffer(kv.TypeSet)
 	defer buffer.Close()
-	hasDocuments := false
+	hasDocuments, hasBloom := false, false
 	_, err = in.verify(ctx, func(r *dump.Record) (err error) {
 		hasDocuments = hasDocuments || r.Type == kv.TypeJSON
+		hasBloom = hasBloom || r.Type == kv.TypeBloom
 		if r.Type == kv.TypeStream {
 			r.Members = dump.DropExpiredPairs(r.Members, in.now())
-		} else if r.Type != kv.TypeString {
+		} else if r.Type != kv.TypeString && r.Type != kv.TypeBloom {
 			if r, err = withLength(*r, buffer); err != nil {
 				return err
 			} else if r.Len == 0 {
@@ -113,6 +114,9 @@ func spoolSource(ctx context.Context, from Source, dir string, o Options) (*spoo
 	}
 	if hasDocuments {
 		o.Note("the dump has JSON documents, so it needs Redis 8, or a server with a JSON module")
+	}
+	if hasBloom {
+		o.Note("the dump has Bloom filters, so it needs Redis 8, or a server with RedisBloom")
 	}
 	return s, nil
 }

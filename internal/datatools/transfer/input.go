@@ -13,6 +13,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/rdb"
 )
 
 // input is the part of a source that the options select.
@@ -26,6 +27,7 @@ type input struct {
 	verified    bool
 
 	skipsDocuments bool // the store lacks JSON, and the options permit that
+	skipsBloom     bool // likewise for Bloom filters
 	dropsProducers bool // the store has no idempotent producers
 }
 
@@ -49,7 +51,7 @@ func (in *input) forEachRecord(ctx context.Context, visit func(*dump.Record) err
 		}
 		if selected, err := in.Filter.Selects(r.DB, r.Key); !selected {
 			return err
-		} else if r.Type != kv.TypeString && in.StringsOnly || r.Type == kv.TypeJSON && in.skipsDocuments {
+		} else if in.skipsType(r.Type) {
 			collections[dump.TypeName(r.Type)]++
 			return nil
 		} else if r.FieldsExpire {
@@ -58,6 +60,8 @@ func (in *input) forEachRecord(ctx context.Context, visit func(*dump.Record) err
 			r.Members = dump.CanonicalizeDocument(r.Key, r.Members)
 		} else if r.Type == kv.TypeStream && in.dropsProducers {
 			r.Members = dump.DropProducers(r.Members)
+		} else if r.Type == kv.TypeBloom {
+			r.Members = rdb.Rechunk(r.Key, r.Members, rdb.SparseChunks)
 		}
 		return visit(r)
 	})
@@ -73,6 +77,10 @@ func (in *input) forEachRecord(ctx context.Context, visit func(*dump.Record) err
 		skipped.Functions, in.libraries = int64(len(libraries)), nil
 	}
 	return skipped, nil
+}
+
+func (in *input) skipsType(t kv.Type) bool {
+	return t != kv.TypeString && in.StringsOnly || t == kv.TypeJSON && in.skipsDocuments || t == kv.TypeBloom && in.skipsBloom
 }
 
 // dropExpiredFields leaves out the fields of a hash that have expired.

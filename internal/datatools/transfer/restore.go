@@ -114,6 +114,9 @@ func (r *restoration) check(ctx context.Context) (err error) {
 		if err := r.withConn(ctx, r.skipHiddenDocuments); err != nil {
 			return err
 		}
+		if err := r.withConn(ctx, r.skipHiddenFilters); err != nil {
+			return err
+		}
 	}
 	if r.result.Skipped, err = r.in.verify(ctx, r.countRecord); err != nil {
 		return err

@@ -51,6 +51,11 @@ func (r *restoration) checkLimits(ctx context.Context, c *respclient.Conn) error
 			return err
 		}
 	}
+	if has.largestChunk.bytes > 0 {
+		if err := checkFilters(c, has.largestChunk.key); err != nil {
+			return err
+		}
+	}
 	if err := r.checkExisting(ctx, c); err != nil {
 		return err
 	}

@@ -22,6 +22,7 @@ type fileStats struct {
 	longestKey                   []byte
 	largestString, largestMember sizeRecord // a member counts with the longer of its name and value
 	largestDocument              sizeRecord
+	largestChunk                 sizeRecord // of a Bloom filter
 	// largestCollection is in bytes; 0 = there is none. A collection is stored beside the key that it
 	// replaces until it is complete.
 	largestCollection int64
@@ -74,9 +75,9 @@ type recordSize struct {
 	largestMember int64  // bytes
 }
 
-// countsAsMember is false for the rows of a stream that are not entries.
+// countsAsMember is false for the rows of a stream that are not entries, and for the chunks of a Bloom filter.
 func countsAsMember(t kv.Type, m *dump.Member) bool {
-	return t != kv.TypeStream || m.Row.Kind() == rdb.RowEntry
+	return t != kv.TypeBloom && (t != kv.TypeStream || m.Row.Kind() == rdb.RowEntry)
 }
 
 // hashMember identifies a member, whatever its score or its value in a hash.
@@ -103,6 +104,9 @@ func (r *restoration) measureRecord(record *dump.Record) (recordSize, error) {
 	err := record.Members(func(m *dump.Member) error {
 		size.live = !expired
 		size.bytes += staging.StoredBytes(record.Type, m)
+		if record.Type == kv.TypeBloom {
+			size.members += rdb.CountFilterItems(m)
+		}
 		if countsAsMember(record.Type, m) {
 			size.members++
 			if r.FindSurvivor != nil {
@@ -152,6 +156,8 @@ func (r *restoration) countRecord(record *dump.Record) error {
 		c.largestString.add(record.Key, record.Size)
 	case record.Type == kv.TypeJSON:
 		c.largestDocument.add(record.Key, size.largestMember)
+	case record.Type == kv.TypeBloom:
+		c.largestChunk.add(record.Key, size.largestMember)
 	default:
 		c.largestMember.add(record.Key, size.largestMember)
 	}

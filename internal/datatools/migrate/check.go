@@ -186,7 +186,7 @@ func (s *storeFacts) read(c *respclient.Conn) (err error) {
 	}
 	p := new(respclient.Pipeline).Add("CONFIG", "GET", "proto-max-bulk-len")
 	p.Add("DIGEST", "k").Add("DS", "HELP").Add("LLEN", "k").Add("HPEXPIRETIME", "k", "FIELDS", "1", "f")
-	replies, err := c.Do(p.Add("EVAL", "return redis.call('DS', 'STAMP', KEYS[1], 'DETAILS')", "1", "k").Add("JSON.SET"))
+	replies, err := c.Do(p.Add("EVAL", "return redis.call('DS', 'STAMP', KEYS[1], 'DETAILS')", "1", "k").Add("JSON.SET").Add(dump.LoadChunk))
 	if err != nil {
 		return err
 	}
@@ -211,6 +211,7 @@ func (s *storeFacts) read(c *respclient.Conn) (err error) {
 		return err
 	}
 	s.maxValue = cmp.Or(s.strings.MaxValue, s.maxValue)
+	s.lacksBloom = strings.HasPrefix(replies[7].Text, "ERR unknown command")
 	s.databases, _, err = c.CountDatabases()
 	if err == nil && s.lacksDocuments {
 		return s.revealDocuments(c)

@@ -18,13 +18,16 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
 
-// jsonPrimary stands in for a Redis with the JSON module, which Debian lacks. It is a proxy for a store, and adds
-// a replication stream that the test writes.
-type jsonPrimary struct {
+// modulePrimary stands in for a Redis with modules, which Debian lacks. It is a proxy for a store, and adds a
+// replication stream that the test writes.
+type modulePrimary struct {
 	*server
 	proxyAddr string
 	extraInfo string
 	snapshot  bytes.Buffer
+
+	filterSettings string            // a script that gives the reply to CONFIG GET bf-*
+	types          map[string]string // the reply to TYPE for some keys
 
 	mu      sync.Mutex
 	replica net.Conn
@@ -32,17 +35,34 @@ type jsonPrimary struct {
 }
 
 // startJSONPrimary starts with the document "doc".
-func startJSONPrimary(t *testing.T, extraInfo, text string) *jsonPrimary {
-	p := &jsonPrimary{server: startStore(t, embed.RouterConfig{}), extraInfo: extraInfo, offset: 1}
+func startJSONPrimary(t *testing.T, extraInfo, text string) *modulePrimary {
+	p := startModulePrimary(t, extraInfo)
 	p.do(0, "JSON.SET doc $ %s", text)
 	w := dump.NewRDB(&p.snapshot, rdb.Redis50, "")
 	require.NoError(t, w.Write(&dump.Record{Key: []byte("doc"), Type: kv.TypeJSON, Members: rdb.OneMember([]byte(text))}))
 	require.NoError(t, w.Close())
+	return p
+}
+
+func startModulePrimary(t *testing.T, extraInfo string) *modulePrimary {
+	p := &modulePrimary{server: startStore(t, embed.RouterConfig{}), extraInfo: extraInfo, offset: 1}
 	p.proxyAddr = require.Serve(t, require.Listen(t), p.serve)
 	return p
 }
 
-func (p *jsonPrimary) serve(client net.Conn) {
+// takeSnapshot makes the current state of some keys the start of the replication stream.
+func (p *modulePrimary) takeSnapshot(keys ...string) {
+	w := dump.NewRDB(&p.snapshot, rdb.Redis50, "")
+	for _, key := range keys {
+		r, err := rdb.DecodePayload([]byte(p.do(0, "DUMP %s", key)), rdb.MaxStringBytes, func(int) {})
+		require.NoError(p.t, err)
+		r.Key = []byte(key)
+		require.NoError(p.t, w.Write(r))
+	}
+	require.NoError(p.t, w.Close())
+}
+
+func (p *modulePrimary) serve(client net.Conn) {
 	store, err := net.Dial("tcp", p.addr)
 	if err != nil {
 		return
@@ -59,7 +79,7 @@ func (p *jsonPrimary) serve(client net.Conn) {
 }
 
 // intercept returns the command for the store.
-func (p *jsonPrimary) intercept(client net.Conn, words []string) []byte {
+func (p *modulePrimary) intercept(client net.Conn, words []string) []byte {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
@@ -71,6 +91,12 @@ func (p *jsonPrimary) intercept(client net.Conn, words []string) []byte {
 		return nil
 	case words[0] == "PSYNC":
 		words = []string{"ECHO", "wrong number of arguments"}
+	case words[0] == "DS": // Redis has no snapshots
+		words = []string{"NOSUCHCOMMAND"}
+	case words[0] == "CONFIG" && words[len(words)-1] == "bf-*" && p.filterSettings != "":
+		words = []string{"EVAL", p.filterSettings, "0"}
+	case words[0] == "TYPE" && p.types[words[1]] != "":
+		words = []string{"ECHO", p.types[words[1]]}
 	case words[0] == "REPLCONF":
 		words = []string{"PING"}
 	case words[0] == "INFO":
@@ -81,10 +107,13 @@ func (p *jsonPrimary) intercept(client net.Conn, words []string) []byte {
 }
 
 // write runs a command, and replicates another one.
-func (p *jsonPrimary) write(command, replicated string) {
+func (p *modulePrimary) write(command, replicated string) {
 	p.do(0, "%s", command)
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.replica == nil { // the copy scans
+		return
+	}
 	n, err := p.replica.Write(respcodec.AppendCommand(nil, strings.Fields(replicated)...))
 	require.NoError(p.t, err)
 	p.offset += n

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/zeebo/xxh3"
+
+	"github.com/distributedstorage/ds/internal/datatools/dump"
 )
 
 // draft is the plan of one transaction. It changes the mirror only once the store has committed it.
@@ -131,7 +133,7 @@ func (d *draft) planWrite(o *operation, origin int) {
 // isNeverCopied reports whether an operation is on a key that the cutover will leave out too, so that it
 // need not wait for such writes to end. By convention, the commands of modules have a dot in their names.
 func isNeverCopied(o *operation, obstacle string) bool {
-	ofOtherModule := strings.Contains(o.words[0], ".") && !isDocumentCommand(o.words[0])
+	ofOtherModule := strings.Contains(o.words[0], ".") && !isDocumentCommand(o.words[0]) && !dump.IsBloomCommand(o.words[0])
 	return strings.HasPrefix(obstacle, typeReason) || obstacle == databaseReason || obstacle == keyReason ||
 		obstacle != "" && ofOtherModule
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/psync"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/kv/rdb"
@@ -293,6 +294,13 @@ func (f *follower) applyWrite(n *node, st *stream, words []string) error {
 	t.rereadsDocuments = n.isValkey() && !f.store.lacksDocuments && !f.store.stringsOnly
 	t.emptiedRoot = n.emptiedRoot()
 	t.dropsProducers = f.store.lacksProducers
+	if dump.IsBloomCommand(strings.ToUpper(words[0])) {
+		defaults, err := n.readFilterDefaults()
+		if err != nil {
+			return err
+		}
+		t.filterDefaults = defaults
+	}
 	ops := t.translate(words)
 	if name := rdb.FindUnsupportedType(words); name != "" {
 		ops = []operation{t.onKey(modifies, words...)}

@@ -88,6 +88,7 @@ type translator struct {
 	rereadsDocuments bool // see node.isValkey
 	emptiedRoot      dump.EmptiedRoot
 	dropsProducers   bool // see storeFacts.lacksProducers
+	filterDefaults   filterDefaults
 }
 
 // translate returns the operations for a write command, which has at least one argument. It returns nil for a
@@ -104,6 +105,8 @@ func (t translator) translate(words []string) (ops []operation) {
 		return nil
 	case isDocumentCommand(name) && t.rereadsDocuments:
 		o.refusal = dependentReason
+	case dump.IsBloomCommand(name):
+		t.filterDefaults.convertFilterCommand(&o)
 	case name == "DEL" || name == "UNLINK":
 		for _, key := range words[1:] {
 			ops = append(ops, t.onKey(removes, "DEL", key))
@@ -338,7 +341,10 @@ func (s *storeFacts) refusalOf(o *operation) string {
 	if s.lacksDocuments && isDocumentCommand(o.words[0]) {
 		return hiddenDocumentReason
 	}
-	if s.lacksDocuments && o.words[0] == "RESTORE" && strings.HasPrefix(o.words[3], modulePayload) {
+	if s.lacksBloom && dump.IsBloomCommand(o.words[0]) {
+		return hiddenFilterReason
+	}
+	if (s.lacksDocuments || s.lacksBloom) && o.words[0] == "RESTORE" && strings.HasPrefix(o.words[3], modulePayload) {
 		return dependentReason // reading the key shows its type
 	}
 	for _, k := range slices.Concat(o.writes, o.reads) {

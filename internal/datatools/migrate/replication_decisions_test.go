@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 func describeOperations(ops []operation) string {
@@ -188,5 +190,19 @@ func TestKeyThatAClientChangesBackIsNotReadAgain(t *testing.T) {
 	}
 	if len(m.stale)+len(m.unverified) > 0 {
 		t.Error(m.stale, m.unverified)
+	}
+}
+
+func TestStoreWithoutFiltersNamesTheRemedy(t *testing.T) {
+	store := storeFacts{lacksBloom: true, databases: 1, maxKey: 10, maxValue: 100}
+	added := translator{}.translate([]string{"BF.ADD", "k", "x"})[0]
+	for _, reason := range []string{store.refusalOf(&added), store.refusalOfType(kv.TypeBloom)} {
+		if !strings.HasPrefix(reason, typeReason) || !strings.Contains(reason, "dsctl upgrade-format") {
+			t.Errorf("the reason is %q", reason)
+		}
+	}
+	restored := translator{}.translate([]string{"RESTORE", "k", "0", modulePayload})[0]
+	if reason := store.refusalOf(&restored); reason != dependentReason {
+		t.Errorf("RESTORE has the reason %q, so its key is not read again", reason)
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/staging"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/kv/rdb"
 )
 
 // This file is the part of follower that copies whole keys: those of a snapshot, and those that are read
@@ -23,7 +22,7 @@ func (f *follower) loadSnapshot(s *session, n *node, file io.ReaderAt) (db int, 
 	if err := f.expectAgain(s, n, func(int) bool { return true }); err != nil {
 		return 0, err
 	}
-	in, err := rdb.NewReader(dump.RDBSource{Reader: bufio.NewReaderSize(io.NewSectionReader(file, 0, math.MaxInt64), 256<<10)})
+	in, err := dump.OpenRDB(bufio.NewReaderSize(io.NewSectionReader(file, 0, math.MaxInt64), 256<<10))
 	in.OnSkip = func(db int, key []byte, typeName string) {
 		if err == nil && n.owns(string(key)) {
 			err = f.refuse(keyRef{db, string(key)}, typeReason+typeName)

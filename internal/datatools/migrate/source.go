@@ -40,6 +40,8 @@ type node struct {
 	latest     respclient.Info // the last INFO replication
 	inspected  time.Time
 	keyRanges  map[string]respcodec.Reply // COMMAND INFO of the commands that keysOf has seen
+
+	filterDefaults filterDefaults // zero until they are needed
 }
 
 // connectSource connects to every primary. With track, each of them reports changes from now on.

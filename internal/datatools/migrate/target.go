@@ -347,6 +347,7 @@ func (t *target) stage(r *record) (*staging.Load, error) {
 type storeFacts struct {
 	lacksDocuments bool // it refuses the JSON commands
 	lacksProducers bool // it refuses XCFGSET, XIDMPRECORD and XNACK
+	lacksBloom     bool // it refuses the commands of Bloom filters
 
 	strings     respclient.StringLimits
 	databases   int

@@ -75,6 +75,8 @@ func (s *storeFacts) refusalOfType(t kv.Type) string {
 		return typeReason + t.String()
 	case t == kv.TypeJSON && s.lacksDocuments:
 		return hiddenDocumentReason
+	case t == kv.TypeBloom && s.lacksBloom:
+		return hiddenFilterReason
 	}
 	return ""
 }

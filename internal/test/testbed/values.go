@@ -3,6 +3,7 @@ package testbed
 import (
 	"context"
 	"fmt"
+	"hash/crc32"
 	"slices"
 
 	"github.com/redis/go-redis/v9"
@@ -17,6 +18,8 @@ func ReadValue(ctx context.Context, db redis.Cmdable, key string) (string, error
 		return db.Get(ctx, key).Result()
 	case "ReJSON-RL":
 		value, err = db.JSONGet(ctx, key).Result()
+	case "MBbloom--":
+		value, err = hashFilter(ctx, db, key)
 	case "list":
 		value, err = db.LRange(ctx, key, 0, -1).Result()
 	case "hash":
@@ -29,4 +32,15 @@ func ReadValue(ctx context.Context, db redis.Cmdable, key string) (string, error
 		value, err = db.ZRangeWithScores(ctx, key, 0, -1).Result()
 	}
 	return fmt.Sprint(kind, " ", value), err
+}
+
+// hashFilter returns a checksum of the header and the bits of a Bloom filter.
+func hashFilter(ctx context.Context, db redis.Cmdable, key string) (sum uint32, _ error) {
+	for cursor := int64(0); ; {
+		chunk, err := db.BFScanDump(ctx, key, cursor).Result()
+		if err != nil || chunk.Iter == 0 {
+			return sum, err
+		}
+		sum, cursor = crc32.Update(sum, crc32.IEEETable, []byte(chunk.Data)), chunk.Iter
+	}
 }

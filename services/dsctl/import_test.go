@@ -79,11 +79,12 @@ func TestFailedImportLeavesNoStore(t *testing.T) {
 	const manifest = "appendonlydir/appendonly.aof.manifest"
 	set := encodeCommands("SET k v")
 	for reason, files := range map[string]map[string]string{
-		`after 1 commands, it is damaged: "\x00\x00*3`: {"appendonly.aof": set + "\x00\x00" + set},
-		"a length is not valid":                        {"appendonly.aof": "*1\r\n$-1\r\n"},
-		`the store refuses "BF.ADD filter"`:            {"appendonly.aof": set + encodeCommands("BF.ADD filter x")},
-		`"RESTORE k" can't be replayed`:                {"appendonly.aof": encodeCommands("RESTORE k 1000 payload")},
-		`"SET EX" can't be replayed`:                   {"appendonly.aof": encodeCommands("SET PX EX", "SET EX v EX 10")},
+		`after 1 commands, it is damaged: "\x00\x00*3`:  {"appendonly.aof": set + "\x00\x00" + set},
+		"a length is not valid":                         {"appendonly.aof": "*1\r\n$-1\r\n"},
+		`the store refuses "FT.CREATE index"`:           {"appendonly.aof": set + encodeCommands("FT.CREATE index x")},
+		`"seen" has the type MBbloomCF (cuckoo filter)`: {"appendonly.aof": set + encodeCommands("CF.ADD seen x")},
+		`"RESTORE k" can't be replayed`:                 {"appendonly.aof": encodeCommands("RESTORE k 1000 payload")},
+		`"SET EX" can't be replayed`:                    {"appendonly.aof": encodeCommands("SET PX EX", "SET EX v EX 10")},
 		"a: after 0 commands, it ends with": {
 			manifest: "file a seq 1 type i\nfile b seq 2 type i\n", "appendonlydir/a": set[:9], "appendonlydir/b": set,
 		},

@@ -137,6 +137,7 @@ func TestStandbyCopiesEveryChange(t *testing.T) {
 	for _, line := range []string{
 		"SET s v PX 1000000", "HSET h a 1 b 2", "HPEXPIRE h 1000000 FIELDS 1 a", "HSETEX ending PX 1000000 FIELDS 1 a 1", "SADD set a",
 		"ZADD z 1 a", "XADD x 1-1 f v", "XGROUP CREATE empty g 0 MKSTREAM", "JSON.SET j $ [1]", "SETBIT bits 9000000 1", "PFADD p a", "COPY s s DB 1",
+		"BF.ADD flat a", "BF.INSERT paged CAPACITY 1000000 ERROR 1e-20 ITEMS a b c d e f g h i j",
 	} {
 		primary.do(toAny(strings.Fields(line))...)
 	}
@@ -147,6 +148,7 @@ func TestStandbyCopiesEveryChange(t *testing.T) {
 	requireEqualStores(t, standby.archivedStore, primary)
 	require.Equal(t, standby.reply("FCALL", "f", 0), "7")
 	require.Equal(t, standby.reply("PFCOUNT", "p"), "1")
+	require.Equal(t, standby.reply("BF.MEXISTS", "paged", "j", "k"), "[true false]")
 	require.Equal(t, standby.reply("FUNCTION", "FLUSH"), "READONLY You can't write against a read only replica.")
 
 	primary.KillRouter() // the IDs of its next pages have a higher epoch

@@ -244,11 +244,11 @@ func jsonObjKeys(d *document, p jsondoc.Path, _ [][]byte) Reply {
 	})
 }
 
-// StringLength returns the number of bytes that a string has in UTF-8.
-func (d *document) StringLength(n jsondoc.Node) int64 { return int64(len(d.Unquote(d.Value(n)))) }
+// stringLength returns the number of bytes that a string has in UTF-8.
+func (d *document) stringLength(n jsondoc.Node) int64 { return int64(len(d.Unquote(d.Value(n)))) }
 
 func jsonStrLen(d *document, p jsondoc.Path, _ [][]byte) Reply {
-	return jsonQuery{kind: jsondoc.String}.run(d, p, func(n jsondoc.Node) Reply { return intReply(d.StringLength(n)) })
+	return jsonQuery{kind: jsondoc.String}.run(d, p, func(n jsondoc.Node) Reply { return intReply(d.stringLength(n)) })
 }
 
 // jsonStrAppend has its optional path in front of a required argument.
@@ -273,7 +273,7 @@ func appendToStrings(d *document, p jsondoc.Path, args [][]byte) Reply {
 	added := int64(len(d.Unquote(suffix.text)))
 	return jsonUpdate{"json.strappend", jsondoc.String}.run(d, p, func(n jsondoc.Node) Reply {
 		d.ExtendString(n, suffix.text)
-		return intReply(d.StringLength(n) + added)
+		return intReply(d.stringLength(n) + added)
 	})
 }
 

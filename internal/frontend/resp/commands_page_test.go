@@ -113,7 +113,8 @@ func missingSection(failing namesByNote) string {
 	for _, reason := range failing.sortedNotes() {
 		text += "| " + strings.Join(failing[reason], ", ") + " | " + strings.TrimSuffix(reason, ".") + " |\n"
 	}
-	return text + "\nThe commands of modules other than JSON, such as `FT.SEARCH`, and most additions of later versions are unknown commands.\n"
+	return text + "\nThe commands of modules other than JSON and Bloom filters, such as `FT.SEARCH`, are unknown commands.\n" +
+		"So are the additions of later versions that this page does not list.\n"
 }
 
 // referenceNames returns the commands and subcommands of Redis 7.4 and Valkey 8.

@@ -21,7 +21,7 @@ func TestBundledModulesAreAWarning(t *testing.T) {
 
 func TestArgumentsOfRedisBloomApply(t *testing.T) {
 	load := func(text string) (Router, error) { return router(t, "--config", require.WriteTempFile(t, text)) }
-	r, err := load("loadmodule /opt/redisbloom.so CF_MAX_EXPANSIONS 8 error_rate 0.002 INITIAL_SIZE 400\ncf-bucket-size 4\n")
+	r, err := load("loadmodule /opt/redisbloom.so CF_MAX_EXPANSIONS 8 error_rate 0.002 INITIAL_SIZE 400\ncf-bucket-size 4\nbf-other 1\n")
 	require.NoError(t, err)
 	require.Equal(t, r.Core.FilterPlan.Rate, 0.002)
 	require.Equal(t, r.Core.FilterPlan.Capacity, 400)
@@ -30,7 +30,6 @@ func TestArgumentsOfRedisBloomApply(t *testing.T) {
 		"loadmodule redisbloom.so ERROR_RATE":   "needs a value",
 		"loadmodule redisbloom.so ERROR_RATE 0": "not a number above 0",
 		"bf-error-rate nan":                     "not a number above 0",
-		"bf-tightening 1":                       "unknown",
 	} {
 		_, err = load(text)
 		require.ErrorContains(t, err, want)

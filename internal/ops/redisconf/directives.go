@@ -7,12 +7,14 @@ import (
 	"strings"
 )
 
-// flagNames has the directives whose flag has another name, but the same values.
+// flagNames has the directives whose flag has the same values, if it has another name or a pattern of unneeded
+// matches it.
 var flagNames = map[string]string{
 	"aclfile": "users-file", "cluster-enabled": "cluster", "cluster-announce-ip": "announce",
 	"cluster-announce-hostname": "announce", "maxclients": "max-clients", "timeout": "idle-timeout",
 	"tls-replication": "tls-links", "tls-cluster": "tls-links",
 	"commandlog-execution-slower-than": "slowlog-log-slower-than", "commandlog-slow-execution-max-len": "slowlog-max-len",
+	"bf-error-rate": "bf-error-rate", "bf-initial-size": "bf-initial-size", "bf-expansion-factor": "bf-expansion-factor",
 }
 
 // group is a list of patterns for the names of directives, with what is said about them.
@@ -57,7 +59,7 @@ var unneeded = []group{
 		active-expire-effort jemalloc-bg-thread disable-thp hz dynamic-hz lfu-log-factor lfu-decay-time
 		maxmemory-eviction-tenacity lazyexpire-* key-memory-histograms hash-seed hash-*-template-*
 		array-slice-size array-sparse-*`},
-	{"the store has no modules", "search-* ts-* cf-* vset-*"},
+	{"the store has no modules", "search-* ts-* bf-* cf-* vset-*"},
 	{"a new stream keeps 100 IDs of each producer for 100 s, until XCFGSET changes that", "stream-idmp-*"},
 	{"the store has no BACKUP command", "backupdirname backup-sealed-ttl"},
 	{"the router's memory budgets limit the memory of clients", `client-output-buffer-limit client-query-buffer-limit

@@ -36,12 +36,13 @@ type Buffer struct {
 // sortKey orders members. Equal keys mean equal names: a collision of 96 bits, of which 64 have a random
 // seed, is negligible. So a merge need not hold a name for each run.
 type sortKey struct {
-	hash uint32 // the store's; 0 in a list or a stream
-	id   uint64 // a second hash; the index in a list or a stream
+	hash     uint32 // the store's; 0 in a list or a stream
+	id       uint64 // a second hash; the index in a list or a stream
+	sequence uint64 // only in SortStream, which gives all three fields a meaning of its own
 }
 
 func (k sortKey) compare(other sortKey) int {
-	return cmp.Or(cmp.Compare(k.hash, other.hash), cmp.Compare(k.id, other.id))
+	return cmp.Or(cmp.Compare(k.hash, other.hash), cmp.Compare(k.id, other.id), cmp.Compare(k.sequence, other.sequence))
 }
 
 type entry struct {
@@ -49,8 +50,8 @@ type entry struct {
 	start, end int // in arena
 }
 
-// An encoded member is: hash (4 bytes), id (8), score or expiry (8), length of the name (4) and the value
-// (4), name, value. The name of a stream's row is its words, each after its length (4).
+// An encoded member is: hash (4 bytes), id (8), score, expiry or sequence (8), length of the name (4) and the
+// value (4), name, value. The name of a stream's row is its words, each after its length (4).
 const headerBytes = 28
 
 // NewBuffer returns an empty Buffer for a type of collection.
@@ -84,19 +85,26 @@ func (b *Buffer) Sort(r *dump.Record) (dump.Members, error) {
 
 // Add appends a copy of a member.
 func (b *Buffer) Add(m *dump.Member) error {
+	key := sortKey{id: b.added}
+	b.added++
+	if dump.ShapeOf(b.kind) == dump.Named {
+		key = sortKey{hash: command.HashMember(m.Name), id: maphash.Bytes(b.seed, m.Name)}
+	}
+	return b.addAt(key, m)
+}
+
+func (b *Buffer) addAt(key sortKey, m *dump.Member) error {
 	if len(b.arena) >= b.maxBytes {
 		if err := b.spill(); err != nil {
 			return err
 		}
 	}
-	key, start := sortKey{id: b.added}, len(b.arena)
-	b.added++
-	if dump.ShapeOf(b.kind) == dump.Named {
-		key = sortKey{command.HashMember(m.Name), maphash.Bytes(b.seed, m.Name)}
-	}
-	e, number := binary.LittleEndian, uint64(m.Expiry)
-	if b.kind == kv.TypeSortedSet {
+	e, start, number := binary.LittleEndian, len(b.arena), uint64(m.Expiry)
+	switch b.kind {
+	case kv.TypeSortedSet:
 		number = math.Float64bits(m.Score)
+	case kv.TypeStream:
+		number = key.sequence
 	}
 	b.arena = e.AppendUint64(e.AppendUint64(e.AppendUint32(b.arena, key.hash), key.id), number)
 	b.arena = e.AppendUint32(e.AppendUint32(b.arena, uint32(int(m.Size())-len(m.Value)+4*len(m.Row))), uint32(len(m.Value)))
@@ -145,7 +153,7 @@ func (b *Buffer) Members(visit func(*dump.Member) error) error {
 		return b.mergeRuns(visit)
 	}
 	b.sortEntries()
-	if len(b.entries) <= maxOrdered {
+	if b.kind != kv.TypeStream && len(b.entries) <= maxOrdered {
 		slices.SortFunc(b.entries, func(x, y entry) int { return x.start - y.start })
 	}
 	var m dump.Member
@@ -177,6 +185,7 @@ func (b *Buffer) decodeMember(encoded []byte, m *dump.Member) {
 // run is a position in a sorted run of the file.
 type run struct {
 	sortKey
+	kind   kv.Type
 	unread int // bytes of the encoded member; 0 once it has been read
 	reader *bufio.Reader
 }
@@ -201,7 +210,10 @@ func (r *run) next() (*run, error) {
 		return nil, err
 	}
 	e := binary.LittleEndian
-	r.sortKey = sortKey{e.Uint32(header), e.Uint64(header[4:])}
+	r.sortKey = sortKey{hash: e.Uint32(header), id: e.Uint64(header[4:])}
+	if r.kind == kv.TypeStream {
+		r.sequence = e.Uint64(header[12:])
+	}
 	r.unread = headerBytes + int(e.Uint32(header[20:])) + int(e.Uint32(header[24:]))
 	return r, nil
 }
@@ -218,7 +230,7 @@ func (b *Buffer) openRuns() (cursors []merge.Cursor[run]) {
 	readBytes := min(max(b.maxBytes/max(1, len(b.runEnds)), 1<<10), 32<<10)
 	var start int64
 	for _, end := range b.runEnds {
-		r := &run{reader: bufio.NewReaderSize(io.NewSectionReader(b.file, start, end-start), readBytes)}
+		r := &run{kind: b.kind, reader: bufio.NewReaderSize(io.NewSectionReader(b.file, start, end-start), readBytes)}
 		cursors = append(cursors, r.next)
 		start = end
 	}

@@ -9,4 +9,6 @@
 // attempt, and the eviction or expiry of the temporary key.
 //
 // A string that is too long for one argument is loaded in the same way, with SETRANGE.
+//
+// An export to RDB uses a Buffer too, to count members and to order the rows of a stream (stream_order.go).
 package staging

@@ -90,7 +90,7 @@ func spoolSource(ctx context.Context, from Source, dir string, o Options) (*spoo
 		hasDocuments = hasDocuments || r.Type == kv.TypeJSON
 		hasBloom = hasBloom || r.Type == kv.TypeBloom
 		if r.Type == kv.TypeStream {
-			r.Members = dump.DropExpiredPairs(r.Members, in.now())
+			r.Members = buffer.SortStream(dump.DropExpiredPairs(r.Members, in.now()))
 		} else if r.Type != kv.TypeString && r.Type != kv.TypeBloom {
 			if r, err = withLength(*r, buffer); err != nil {
 				return err

@@ -89,6 +89,8 @@ func (r *Router) Compared(digest func(flag, value string) string) map[string]str
 			values[s.flag] = cmp.Or(s.value.format(), "none")
 		}
 	}
+	// Only auto admits long strings. This has a name of its own, because release 0.5.0 compares the sizes as texts.
+	values["max-value=auto"] = pick(r.Core.LongStrings, auto, "an explicit size")
 	return values
 }
 

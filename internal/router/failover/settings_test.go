@@ -38,6 +38,12 @@ func TestCompareSettings(t *testing.T) {
 	window := func(millis int64) *raftnode.State {
 		return stateOf(config.Router{Redeliver: []string{"q"}, RedeliverMillis: millis}, "")
 	}
+	maxValue := func(isAuto bool) *raftnode.State {
+		var c config.Router
+		c.Core.MaxValue, c.Core.LongStrings = 32<<20, isAuto
+		return stateOf(c, "")
+	}
+	maxValue050 := &raftnode.State{Open: true, Release: "0.5.0", Settings: map[string]string{"max-value": "33554432"}}
 	release050 := func(window string) *raftnode.State {
 		return &raftnode.State{Open: true, Release: "0.5.0-dev", Settings: map[string]string{"redeliver": "q", "redeliver-window": window}}
 	}
@@ -56,6 +62,9 @@ func TestCompareSettings(t *testing.T) {
 		{[...]*raftnode.State{withUsers("user a\n"), withUsers("user b\n"), nil}, "differ in --users-file"},
 		{[...]*raftnode.State{withUsers("user default off\n"), withUsers("user a on >b\n"), nil}, "Router 1 has no password"},
 		{[...]*raftnode.State{password("a"), stateOf(config.Router{UsersFile: t.TempDir()}, ""), nil}, "router 1 has an unreadable file"},
+		{[...]*raftnode.State{maxValue(true), maxValue(false), nil}, "router 0 has auto, router 1 has an explicit size"},
+		{[...]*raftnode.State{maxValue(true), maxValue(true), maxValue050}, ""},
+		{[...]*raftnode.State{maxValue(false), maxValue050, maxValue050}, ""},
 		{[...]*raftnode.State{jobs("q*"), jobs("q*"), nil}, ""},
 		{[...]*raftnode.State{jobs("q*"), jobs(), release030("500000")}, "router 0 has q*, router 1 has none, router 2 has none"},
 		{[...]*raftnode.State{window(10_000), release050("2s"), nil}, ""},

@@ -1,7 +1,9 @@
 package command
 
 import (
+	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -75,4 +77,45 @@ func TestLongBitOpEqualsFlatOne(t *testing.T) {
 		}
 	}
 	require.Equal(t, pagedResults > 20, true)
+}
+
+// Whichever page is lost, the other bytes of a long string keep their offsets, and its gaps need no memory.
+func TestSalvageOfALongString(t *testing.T) {
+	const stretches, distance = 40, 13_000_000
+	s, text := newPagedKeyspace(t, tree.DefaultConfig()), strings.Repeat("\xff", 1000)
+	s.longStrings, s.maxValue = true, 100_000
+	for i := range stretches {
+		s.do("setrange", "k", strconv.Itoa((i+1)*distance), text)
+	}
+	s.call("pexpire k 100")
+	whole, salvaged := s.records["k"], 0
+	for lost := range s.lastID + 1 {
+		page := s.pages[lost]
+		if page == nil {
+			continue
+		}
+		delete(s.pages, lost)
+		s.dropCache(s.cache.Config)
+		r, e := new(forkRecord(whole)), &Env{Trees: &tree.Reader{Cache: s.cache, Host: s}}
+		reply := formatAggregate(Salvage.Run(r, &Args{}, e))
+		s.commit(map[string]*Record{"k": r})
+		e.Trees.ReleaseCheckpoints()
+		if r.Writes > 0 && r.Live {
+			salvaged++
+			kept := 0
+			for i := range stretches {
+				kept += strings.Count(s.call(fmt.Sprintf("getrange k %d %d", (i+1)*distance, (i+1)*distance+len(text)-1)), "\xff")
+			}
+			if missing := stretches*len(text) - kept; missing == 0 || missing > 2*s.cache.PageBytes {
+				t.Fatalf("without page %d: %s, and %d bytes are missing", lost, reply, missing)
+			}
+			require.Equal(t, s.call("bitcount k"), strconv.Itoa(8*kept))
+			require.Equal(t, s.reserved, 0)
+			require.Equal(t, r.Type, kv.TypePagedString)
+			require.Equal(t, s.call("pttl k"), "100")
+			require.Equal(t, s.call("setbit k 4294967295 1"), "0")
+		}
+		s.pages[lost] = page
+	}
+	require.Equal(t, salvaged > 5, true)
 }

@@ -27,10 +27,17 @@ import (
 var (
 	pairsByExpiryPrefix  = []byte{0, 1}
 	pairsByMessagePrefix = []byte{0, 2}
+	producersPrefix      = []byte{2, 0, 1} // of the following keys
 	retentionKey         = []byte{2, 0, 1, 2}
 	pairsByAgePrefix     = []byte{2, 0, 1, 3}
 	pairCountersKey      = []byte{2, 0, 1, 4}
 )
+
+// knowsProducers reports whether the stream has a retention, counters or a pair.
+func (s stream) knowsProducers() bool {
+	from, to := s.prefixRanks(producersPrefix)
+	return from < to
+}
 
 // expirySize is the length of an expiry in a key.
 const expirySize = 8
@@ -128,19 +135,19 @@ func (s stream) removeExpiredPairs() {
 	}
 }
 
-// readRetention returns how long and how many pairs are kept. isSet is false for the default.
-func (s stream) readRetention() (r rdb.Retention, isSet bool) {
+// readRetention returns how long and how many pairs are kept.
+func (s stream) readRetention() rdb.Retention {
 	_, value, isSet := s.Find(stateTree, retentionKey)
 	if !isSet {
-		return rdb.DefaultRetention, false
+		return rdb.DefaultRetention
 	}
 	v := varints(value)
-	return rdb.Retention{Seconds: v.next(), Pairs: v.next()}, true
+	return rdb.Retention{Seconds: v.next(), Pairs: v.next()}
 }
 
 // writeRetention sets the retention. Only a change removes the pairs, so a producer may set it at each start.
 func (s stream) writeRetention(r rdb.Retention) {
-	old, _ := s.readRetention()
+	old := s.readRetention()
 	s.putState(retentionKey, appendVarints(nil, r.Seconds, r.Pairs))
 	if r == old {
 		return
@@ -153,10 +160,10 @@ func (s stream) writeRetention(r rdb.Retention) {
 // pairCounters count the idempotent XADD commands in the lifetime of a stream.
 type pairCounters struct{ added, duplicates int64 }
 
-func (s stream) readPairCounters() (c pairCounters, found bool) {
-	_, value, found := s.Find(stateTree, pairCountersKey)
+func (s stream) readPairCounters() pairCounters {
+	_, value, _ := s.Find(stateTree, pairCountersKey)
 	v := varints(value)
-	return pairCounters{v.next(), v.next()}, found
+	return pairCounters{v.next(), v.next()}
 }
 
 func (s stream) writePairCounters(c pairCounters) {
@@ -164,6 +171,6 @@ func (s stream) writePairCounters(c pairCounters) {
 }
 
 func (s stream) addToPairCounters(more pairCounters) {
-	c, _ := s.readPairCounters()
+	c := s.readPairCounters()
 	s.writePairCounters(pairCounters{saturatingAdd(c.added, more.added), saturatingAdd(c.duplicates, more.duplicates)})
 }

@@ -76,7 +76,7 @@ func (r *Record) countRepeat(s stream) {
 
 // trackPair remembers the entry of a pair. addedAt is on the clock by which records expire.
 func (s stream) trackPair(producer, message []byte, id streamID, addedAt int64) {
-	retention, _ := s.readRetention()
+	retention := s.readRetention()
 	s.writePair(trackedPair{producer, message, id, saturatingAdd(addedAt, 1000*retention.Seconds)}, retention.Pairs)
 }
 
@@ -130,9 +130,10 @@ func xcfgset(r *Record, args [][]byte, e *Env) Reply {
 	case e.Level < kv.LevelSites:
 		return Reply{Kind: OK}
 	}
-	old, _ := s.readRetention()
+	old := s.readRetention()
 	s.MarkDraining()
 	s.writeRetention(rdb.Retention{Seconds: cmp.Or(given.Seconds, old.Seconds), Pairs: cmp.Or(given.Pairs, old.Pairs)})
+	r.Level = kv.LevelSites
 	r.saveStreamState(s, "")
 	return Reply{Kind: OK}
 }
@@ -169,19 +170,27 @@ func xidmprecord(r *Record, args [][]byte, e *Env) Reply {
 	}
 	s.loadPair(producer, message, id)
 	s.addToPairCounters(pairCounters{added: 1})
+	r.Level = kv.LevelSites
 	r.saveStreamState(s, "")
 	return Reply{Kind: OK}
+}
+
+// setLevelOfLoaded sets Level for a stream into which rows were loaded.
+func (r *Record) setLevelOfLoaded(s stream) {
+	if s.knowsProducers() {
+		r.Level = kv.LevelSites
+	}
 }
 
 // describeProducers adds the fields of Redis 8.6 to XINFO STREAM, but only for a stream that has used its
 // commands: client libraries from before that version reject the whole reply for an unknown field.
 func (s stream) describeProducers(info *Reply) {
-	retention, isSet := s.readRetention()
-	counters, hasCounted := s.readPairCounters()
-	from, to := s.prefixRanks(pairsByAgePrefix)
-	if !isSet && !hasCounted && from == to {
+	if !s.knowsProducers() {
 		return
 	}
+	retention := s.readRetention()
+	counters := s.readPairCounters()
+	from, to := s.prefixRanks(pairsByAgePrefix)
 	info.addNamed("idmp-duration", intReply(retention.Seconds))
 	info.addNamed("idmp-maxsize", intReply(retention.Pairs))
 	info.addNamed("pids-tracked", intReply(s.countNames(pairsByAgePrefix)))

@@ -262,6 +262,7 @@ func xload(r *Record, args [][]byte, e *Env) Reply {
 		}
 		args = args[1+n:]
 	}
+	r.setLevelOfLoaded(s)
 	r.saveStream(s, "")
 	return Reply{Kind: OK}
 }

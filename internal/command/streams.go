@@ -140,6 +140,7 @@ func xadd(r *Record, args [][]byte, e *Env) Reply {
 	if o.producer != nil {
 		s.trackPair(o.producer, o.message, id, e.Now)
 		s.addToPairCounters(pairCounters{added: 1})
+		r.Level = kv.LevelSites
 	}
 	if r.addEvent("xadd"); s.trim(&o.trimOptions) > 0 {
 		r.addEvent("xtrim")

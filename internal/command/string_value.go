@@ -133,6 +133,9 @@ func (s *stringValue) visitFlat(from, to int, yield func(int, []byte) bool) {
 // WriteAt overwrites the bytes from an offset on. If they end past the string's end, it grows, and a gap is
 // filled with zeros. The caller checks Env.MaxString, and calls save afterwards.
 func (s *stringValue) WriteAt(b []byte, offset int) {
+	if end := int64(offset + len(b)); s.e.MaxValue < end && end <= s.e.MaxString() {
+		s.r.Level = kv.LevelSites
+	}
 	length := max(len(s.flat), offset+len(b))
 	if s.pieces == nil && s.e.exceedsFlat(length) {
 		s.e.Trees.CloseAll()

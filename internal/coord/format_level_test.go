@@ -153,3 +153,46 @@ func TestNewStoreWithdrawsItsOffer(t *testing.T) {
 		}
 	}
 }
+
+// runCommand runs a command on the key in its second word, alone or as a transaction.
+func (r *rig) runCommand(t *testing.T, inTransaction bool, words ...string) {
+	var argv [][]byte
+	for _, word := range words {
+		argv = append(argv, []byte(word))
+	}
+	index := slices.IndexFunc(command.Table, func(c *command.Command) bool { return c.Name == words[0] })
+	in := step.Input{Kind: step.InRequest, Cmd: command.Table[index], Conn: 1, Key: argv[1]}
+	require.Equal(t, in.Cmd.Parse(in.Cmd, argv, &in.Args), "")
+	if inTransaction {
+		in.Statements = []step.Statement{{Cmd: in.Cmd, Keys: argv[1:2], DBs: []kv.DB{0}, Args: []command.Args{in.Args}}}
+		in.Op, in.Cmd, in.Key, in.Args = step.OpExec, nil, nil, command.Args{}
+	}
+	r.step(in)
+	for len(r.e.Replies) == 0 {
+		r.step(append(r.responses(), step.Input{Kind: step.InJournalSynced, Seq: r.core.journal.Seq})...)
+	}
+	require.Equal(t, r.e.Replies[0].Code == command.Error, false)
+}
+
+// The types of these values are those of level 2, but release 0.5.0 could not back them up.
+func TestValueOfTheOfferedLevelRaisesIt(t *testing.T) {
+	for _, c := range []struct {
+		words []string
+		level kv.FormatLevel
+	}{
+		{[]string{"xadd", "k", "*", "f", "v"}, kv.LevelDocuments},
+		{[]string{"xadd", "k", "idmp", "p", "m", "*", "f", "v"}, kv.LevelSites},
+		{[]string{"setbit", "k", "8000000", "1"}, kv.LevelDocuments},
+		{[]string{"setbit", "k", "800000000", "1"}, kv.LevelSites},
+	} {
+		for _, inTransaction := range []bool{false, true} {
+			r := newStore(t, wire.ProtocolVersion, wire.ProtocolVersion)
+			r.core.base.Config.LongStrings = true
+			r.runCommand(t, inTransaction, c.words...)
+			r.connectWith(2, wire.OldestProtocol, kv.LevelDocuments.Traits().Protocol)
+			if level := r.core.Level(); level != c.level || r.hasSession(2) != (level == kv.LevelDocuments) {
+				t.Errorf("after %q (in a transaction: %v), the level is %d", c.words, inTransaction, level)
+			}
+		}
+	}
+}

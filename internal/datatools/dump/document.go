@@ -3,20 +3,13 @@ package dump
 import (
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/distributedstorage/ds/internal/command/jsondoc"
-	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
 
 // DocumentAdvice names the remedies for a store that refuses the JSON commands.
 const DocumentAdvice = "the store does not offer JSON: that needs release 0.5.0, dsctl upgrade-format after an upgrade, " +
 	"and the permission +ds|anysize if the store has --json-commands=false"
-
-// LacksDocuments reports whether the reply to a JSON command shows that the server does not offer it.
-func LacksDocuments(r respcodec.Reply) bool {
-	return r.IsError() && strings.HasPrefix(r.Text, "ERR unknown command")
-}
 
 // ErrInvalidDocument means that the store would refuse a text.
 var ErrInvalidDocument = errors.New("is not a valid JSON document")

@@ -1,19 +1,9 @@
 package dump
 
-import (
-	"strings"
+import "github.com/distributedstorage/ds/internal/kv/rdb"
 
-	"github.com/distributedstorage/ds/internal/kv/rdb"
-	"github.com/distributedstorage/ds/internal/transport/respcodec"
-)
-
-// ProducersProbe is a command without effect, whose reply LacksProducers examines.
+// ProducersProbe is a command without effect. A store that does not know it has no idempotent producers and no XNACK.
 const ProducersProbe = "XCFGSET"
-
-// LacksProducers reports whether a store has no idempotent producers and no XNACK, as below format level 3.
-func LacksProducers(probed respcodec.Reply) bool {
-	return strings.HasPrefix(probed.Text, "ERR unknown command")
-}
 
 // DropProducers leaves out all that a stream knows about idempotent producers. Earlier releases refuse those rows.
 func DropProducers(members Members) Members {

@@ -186,7 +186,8 @@ func (s *storeFacts) read(c *respclient.Conn) (err error) {
 	}
 	p := new(respclient.Pipeline).Add("CONFIG", "GET", "proto-max-bulk-len")
 	p.Add("DIGEST", "k").Add("DS", "HELP").Add("LLEN", "k").Add("HPEXPIRETIME", "k", "FIELDS", "1", "f")
-	replies, err := c.Do(p.Add("EVAL", "return redis.call('DS', 'STAMP', KEYS[1], 'DETAILS')", "1", "k").Add("JSON.SET").Add(dump.LoadChunk))
+	p.Add("EVAL", "return redis.call('DS', 'STAMP', KEYS[1], 'DETAILS')", "1", "k")
+	replies, err := c.Do(p.Add("JSON.SET").Add(dump.LoadChunk).Add(dump.ProducersProbe))
 	if err != nil {
 		return err
 	}
@@ -196,22 +197,18 @@ func (s *storeFacts) read(c *respclient.Conn) (err error) {
 	if limit := keyLimit.FindStringSubmatch(probed[0].Text); limit != nil {
 		s.maxKey = int(respclient.ToInt(limit[1]))
 	}
-	if replies[1].HasCode("ERR") || strings.HasPrefix(replies[2].Text, "ERR unknown command") {
+	if replies[1].HasCode("ERR") || replies[2].IsUnknownCommand() {
 		return fmt.Errorf("%s lacks DIGEST or DS, so it is not a DistributedStorage: are --from and --addr swapped?", c.Name)
 	}
-	s.stringsOnly = strings.HasPrefix(replies[3].Text, "ERR unknown command")
+	s.stringsOnly = replies[3].IsUnknownCommand()
 	s.fieldExpiry, s.stamps = !replies[4].HasCode("ERR"), !replies[5].IsError()
-	s.lacksDocuments = dump.LacksDocuments(replies[6])
-	producers, err := c.Ask(dump.ProducersProbe)
-	if err != nil {
-		return err
-	}
-	s.lacksProducers = dump.LacksProducers(producers)
+	s.lacksDocuments = replies[6].IsUnknownCommand()
+	s.lacksBloom = replies[7].IsUnknownCommand()
+	s.lacksProducers = replies[8].IsUnknownCommand()
 	if s.strings, err = c.ReadStringLimits(); err != nil {
 		return err
 	}
 	s.maxValue = cmp.Or(s.strings.MaxValue, s.maxValue)
-	s.lacksBloom = strings.HasPrefix(replies[7].Text, "ERR unknown command")
 	s.databases, _, err = c.CountDatabases()
 	if err == nil && s.lacksDocuments {
 		return s.revealDocuments(c)

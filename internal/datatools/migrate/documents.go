@@ -27,7 +27,7 @@ func (n *node) decodeDocument(r *record, reply respcodec.Reply) dump.Members {
 	var document dump.MemberList
 	var err error
 	switch {
-	case dump.LacksDocuments(reply):
+	case reply.IsUnknownCommand():
 		err = n.readHiddenDocument(r, reply, document.Add)
 	case reply.HasCode("WRONGTYPE"), reply.IsError() && strings.Contains(reply.Text, "wrong Redis type"):
 		err = errOtherType

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
 
@@ -173,5 +172,5 @@ func ToInt(text string) int64 {
 // the store then offers JSON.
 func (c *Conn) RevealDocuments() (offered bool, err error) {
 	replies, err := c.Do(new(Pipeline).Add("DS", "ANYSIZE").Add("JSON.SET"))
-	return err == nil && !dump.LacksDocuments(replies[1]), err
+	return err == nil && !replies[1].IsUnknownCommand(), err
 }

@@ -14,7 +14,7 @@ import (
 // skipHiddenFilters makes Bloom filters count as unsupported if the store lacks them.
 func (r *restoration) skipHiddenFilters(c *respclient.Conn) error {
 	reply, err := c.Ask(dump.LoadChunk)
-	r.in.skipsBloom = isUnknownCommand(reply)
+	r.in.skipsBloom = reply.IsUnknownCommand()
 	return err
 }
 
@@ -23,7 +23,7 @@ func (r *restoration) skipHiddenFilters(c *respclient.Conn) error {
 func checkFilters(c *respclient.Conn, key []byte) error {
 	reply, err := c.Ask(dump.LoadChunk, string(key), "", "")
 	switch {
-	case isUnknownCommand(reply):
+	case reply.IsUnknownCommand():
 		return fmt.Errorf("the file has Bloom filters, such as %.60q, and %s", key, adviseOnFilters(c))
 	case reply.HasCode("NOPERM"):
 		return fmt.Errorf("the file has Bloom filters, for which the user needs +@bloom: %w", reply.Err())
@@ -31,13 +31,9 @@ func checkFilters(c *respclient.Conn, key []byte) error {
 	return err
 }
 
-func isUnknownCommand(reply respcodec.Reply) bool {
-	return hasErrorPrefix(reply.Err(), "ERR unknown command")
-}
-
 // adviseOnFilters is like adviseOnDocuments.
 func adviseOnFilters(c *respclient.Conn) string {
-	if _, err := c.Call("DS"); hasErrorPrefix(err, "ERR unknown command") {
+	if isOtherServer(c) {
 		return "the server does not offer them: that needs Redis 8 or RedisBloom. --skip-unsupported leaves them out"
 	}
 	return dump.BloomAdvice
@@ -48,7 +44,7 @@ func findReplayError(words []string, reply respcodec.Reply) error {
 	switch {
 	case !dump.IsBloomCommand(strings.ToUpper(words[0])):
 		return reply.Err()
-	case isUnknownCommand(reply):
+	case reply.IsUnknownCommand():
 		return respcodec.Refusal(dump.BloomAdvice)
 	}
 	return dump.FindBloomError(reply)

@@ -44,7 +44,7 @@ func (r *restoration) checkLimits(ctx context.Context, c *respclient.Conn) error
 		if err != nil {
 			return err
 		}
-		r.in.dropsProducers = dump.LacksProducers(probed)
+		r.in.dropsProducers = probed.IsUnknownCommand()
 	}
 	if has.largestDocument.bytes > 0 {
 		if err := r.checkDocuments(c, has.largestDocument.key); err != nil {
@@ -167,7 +167,7 @@ func checkCollections(c *respclient.Conn) error {
 // findDocuments reports whether the store offers JSON to the restore, which it does despite --json-commands=false.
 func (r *restoration) findDocuments(c *respclient.Conn) (offered bool, err error) {
 	reply, err := c.Ask("JSON.SET")
-	if err != nil || !dump.LacksDocuments(reply) {
+	if err != nil || !reply.IsUnknownCommand() {
 		return err == nil, err
 	}
 	offered, err = c.RevealDocuments()
@@ -198,9 +198,15 @@ func (r *restoration) checkDocuments(c *respclient.Conn, key []byte) error {
 	return err
 }
 
-// adviseOnDocuments names the remedies for a server without JSON. Only a store has the command DS.
+// isOtherServer reports whether the server lacks DS, which only a store has.
+func isOtherServer(c *respclient.Conn) bool {
+	reply, _ := c.Ask("DS")
+	return reply.IsUnknownCommand()
+}
+
+// adviseOnDocuments names the remedies for a server without JSON.
 func adviseOnDocuments(c *respclient.Conn) string {
-	if _, err := c.Call("DS"); hasErrorPrefix(err, "ERR unknown command") {
+	if isOtherServer(c) {
 		return "the server does not offer JSON: that needs Redis 8 or a JSON module. --skip-unsupported leaves them out"
 	}
 	return dump.DocumentAdvice
@@ -213,7 +219,7 @@ func (r *restoration) checkCreation(c *respclient.Conn) error {
 		return nil
 	}
 	reply, err := c.Ask("RENAMENX", staging.Prefix, staging.Prefix)
-	r.cannotCreate = reply.HasCode("NOPERM") || hasErrorPrefix(reply.Err(), "ERR unknown command")
+	r.cannotCreate = reply.HasCode("NOPERM") || reply.IsUnknownCommand()
 	if r.cannotCreate && r.Mode == KeepExisting {
 		return fmt.Errorf("--missing needs RENAMENX on the keys %s*: %w", staging.Prefix, reply.Err())
 	}

@@ -27,6 +27,11 @@ func (r Reply) HasCode(codes ...string) bool {
 	return r.IsError() && slices.Contains(codes, Refusal(r.Text).Code())
 }
 
+// IsUnknownCommand reports whether the reply says that the server lacks or hides the command.
+func (r Reply) IsUnknownCommand() bool {
+	return r.IsError() && strings.HasPrefix(r.Text, "ERR unknown command")
+}
+
 // Err returns the first error in the reply or its items as a Refusal, or nil.
 func (r Reply) Err() (err error) {
 	if r.IsError() {

@@ -154,7 +154,7 @@ func TestNewStoreWithdrawsItsOffer(t *testing.T) {
 	}
 }
 
-// runCommand runs a command on the key in its second word, alone or as a transaction.
+// runCommand runs a command alone or as a transaction. Its second word serves as the key.
 func (r *rig) runCommand(t *testing.T, inTransaction bool, words ...string) {
 	var argv [][]byte
 	for _, word := range words {
@@ -182,6 +182,8 @@ func TestValueOfTheOfferedLevelRaisesIt(t *testing.T) {
 	}{
 		{[]string{"xadd", "k", "*", "f", "v"}, kv.LevelDocuments},
 		{[]string{"xadd", "k", "idmp", "p", "m", "*", "f", "v"}, kv.LevelSites},
+		{[]string{"ds|xload", "xload", "k", "4", "entry", "1-1", "f", "v"}, kv.LevelDocuments},
+		{[]string{"ds|xload", "xload", "k", "3", "idmp-retention", "5", "5"}, kv.LevelSites},
 		{[]string{"setbit", "k", "8000000", "1"}, kv.LevelDocuments},
 		{[]string{"setbit", "k", "800000000", "1"}, kv.LevelSites},
 	} {

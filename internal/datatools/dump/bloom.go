@@ -19,9 +19,9 @@ const LoadChunk = "BF.LOADCHUNK"
 // IsBloomCommand takes a name in upper case.
 func IsBloomCommand(name string) bool { return strings.HasPrefix(name, "BF.") }
 
-// FindBloomError returns the error in the reply to a logged command of a Bloom filter, or nil. Redis also logs
-// an add that has found its filter full, so that is no error.
-func FindBloomError(reply respcodec.Reply) error {
+// FindReplayError returns the error in the reply to a logged command or in its elements, or nil. Redis also logs
+// an add that has found its Bloom filter full, so that is no error.
+func FindReplayError(reply respcodec.Reply) error {
 	for _, r := range slices.Concat([]respcodec.Reply{reply}, reply.Items) {
 		if r.IsError() && r.Text != "ERR non scaling filter is full" {
 			return r.Err()

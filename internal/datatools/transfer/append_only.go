@@ -14,6 +14,7 @@ import (
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/kv/rdb"
+	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
 
 // replayBytes limits a pipeline of replayed commands, beside pageKeys.
@@ -113,7 +114,7 @@ func (r *replay) dropOmitted(commands [][]string) (kept [][]string) {
 
 // runBatch runs commands as a pipeline.
 func (r *replay) runBatch(c *respclient.Conn, batch [][]string) error {
-	var sent [][]string
+	var sent, logged [][]string // logged has the original of each command that is sent
 	for _, words := range batch {
 		name, unsupportedType := strings.ToUpper(words[0]), rdb.FindUnsupportedType(words)
 		switch {
@@ -127,22 +128,36 @@ func (r *replay) runBatch(c *respclient.Conn, batch [][]string) error {
 		default:
 			sent = append(sent, r.deletions.translate(words, r.Note))
 		}
+		for len(logged) < len(sent) {
+			logged = append(logged, words)
+		}
 	}
 	replies, err := c.Do(new(respclient.Pipeline).AddAll(sent))
 	for i, reply := range replies {
-		cause := findReplayError(sent[i], reply)
-		if cause == nil {
-			continue
+		refusal := r.explainRefusal(logged[i], reply)
+		if refusal != nil {
+			return refusal
 		}
-		refusal := fmt.Errorf("the store refuses %s: %w", nameCommand(sent[i]), cause)
-		if strings.Contains(reply.Text, "--max-value") {
-			return addRemedy(refusal, r.limits)
-		}
-		return refusal
 	}
 	r.commands += int64(len(batch))
 	r.Progress(r.commands, 0)
 	return err
+}
+
+// explainRefusal returns the error in the reply to a logged command, or nil.
+func (r *replay) explainRefusal(words []string, reply respcodec.Reply) error {
+	cause := dump.FindReplayError(reply)
+	if cause == nil {
+		return nil
+	}
+	if reply.IsUnknownCommand() && dump.IsBloomCommand(strings.ToUpper(words[0])) {
+		cause = respcodec.Refusal(dump.BloomAdvice)
+	}
+	refusal := fmt.Errorf("the store refuses %s: %w", nameCommand(words), cause)
+	if strings.Contains(reply.Text, "--max-value") {
+		return addRemedy(refusal, r.limits)
+	}
+	return refusal
 }
 
 // readsClock reports whether a command may set a relative TTL. Redis logs absolute times instead, except for

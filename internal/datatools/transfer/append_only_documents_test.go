@@ -60,3 +60,10 @@ func TestReplayCreatesADocumentAfterAnUpgradeOfRedis(t *testing.T) {
 	require.Success(t)(transfer.Replay(ctx, addressOf(store), []string{base, log}, quiet()))
 	require.Equal(t, connect(t, store).JSONGet(ctx, "cart").Val(), `{"b":2}`)
 }
+
+func TestReplayNamesTheDeletionThatFails(t *testing.T) {
+	t.Parallel()
+	log := require.WriteTempFile(t, encodeLog(`SET cart text; JSON.DEL cart $.a`))
+	_, err := transfer.Replay(t.Context(), addressOf(startStore(t, embed.RouterConfig{})), []string{log}, quiet())
+	require.ErrorContains(t, err, `the store refuses "JSON.DEL cart"`)
+}

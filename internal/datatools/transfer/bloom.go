@@ -2,14 +2,12 @@ package transfer
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
-	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
 
-// This file has the rules of a restore and a replay for Bloom filters.
+// This file has the rules of a restore for Bloom filters.
 
 // skipHiddenFilters makes Bloom filters count as unsupported if the store lacks them.
 func (r *restoration) skipHiddenFilters(c *respclient.Conn) error {
@@ -37,15 +35,4 @@ func adviseOnFilters(c *respclient.Conn) string {
 		return "the server does not offer them: that needs Redis 8 or RedisBloom. --skip-unsupported leaves them out"
 	}
 	return dump.BloomAdvice
-}
-
-// findReplayError returns the error in the reply to a replayed command, or nil.
-func findReplayError(words []string, reply respcodec.Reply) error {
-	switch {
-	case !dump.IsBloomCommand(strings.ToUpper(words[0])):
-		return reply.Err()
-	case reply.IsUnknownCommand():
-		return respcodec.Refusal(dump.BloomAdvice)
-	}
-	return dump.FindBloomError(reply)
 }

@@ -54,6 +54,17 @@ func TestReplicatedFiltersHaveTheDefaultsOfTheSource(t *testing.T) {
 	m.cutOver()
 }
 
+// The error for an item without room is an element of the reply.
+func TestFilterThatRefusesAnItemIsReadAgain(t *testing.T) {
+	t.Parallel()
+	source, store := startBloomPrimary(t), startStore(t, embed.RouterConfig{})
+	m := newMigration(t, source.proxyAddr, store.addr, replicating).start().awaitSync()
+	source.write("BF.RESERVE last 0.01 1", "BF.RESERVE last 1e-323 1") // no second layer can halve that rate
+	source.write("BF.MADD last a b", "BF.MADD last a b")
+	m.awaitSync()
+	require.Equal(t, store.do(0, "BF.MEXISTS last a b"), "[true true]")
+}
+
 func TestReplicatedCommandsOfUnsupportedTypesAreNamed(t *testing.T) {
 	t.Parallel()
 	source, store := startModulePrimary(t, ""), startStore(t, embed.RouterConfig{})

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
@@ -191,18 +192,18 @@ func (a *applier) commitDraft(d *draft, batch []operation) (applied int, refusal
 		delete(a.unanswered, number)
 		for i, s := range d.steps {
 			if r := replies[stepAt[i]]; r.IsError() && batch[s.origin].refusal == "" {
-				batch[s.origin].refusal, applied = describeRefusal(s.words[0], r), -1
+				batch[s.origin].refusal, applied = describeRefusal(s.words[0], r.Err()), -1
 			}
 		}
 		if exec.IsError() {
-			refusal = describeRefusal("EXEC", exec)
+			refusal = describeRefusal("EXEC", exec.Err())
 		}
 		return applied, refusal, nil
 	}
 	reasons, receipts := make([]string, len(d.steps)), make([]respcodec.Reply, len(receiptAt))
 	for i, s := range d.steps {
-		if r := exec.Items[stepAt[i]-1]; r.IsError() {
-			reasons[i] = describeRefusal(s.words[0], r)
+		if failure := dump.FindReplayError(exec.Items[stepAt[i]-1]); failure != nil {
+			reasons[i] = describeRefusal(s.words[0], failure)
 		}
 	}
 	if slices.ContainsFunc(reasons, func(reason string) bool { return reason != "" }) {
@@ -215,8 +216,8 @@ func (a *applier) commitDraft(d *draft, batch []operation) (applied int, refusal
 }
 
 // describeRefusal returns a reason for leaving a key out. It omits the arguments that an error may quote.
-func describeRefusal(command string, r respcodec.Reply) string {
-	text, _, _ := strings.Cut(r.Text, ", with args")
+func describeRefusal(command string, refusal error) string {
+	text, _, _ := strings.Cut(refusal.Error(), ", with args")
 	return fmt.Sprintf("for which the store has refused %s (%.100s)", command, text)
 }
 

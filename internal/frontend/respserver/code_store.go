@@ -45,6 +45,7 @@ func (h *host) LogScript(name string, lines script.Log) {
 // BrokenLibraries describes each stored function library that did not load, and the remedy.
 func (s *Server) BrokenLibraries() (list []string) {
 	s.scripts.Lock()
+	s.scripts.SetLevel(s.cfg.Level())
 	libraries := s.scripts.Libraries()
 	s.scripts.Unlock()
 	for _, l := range libraries.Sorted() {

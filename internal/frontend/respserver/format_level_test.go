@@ -24,20 +24,34 @@ func TestVersionFollowsTheLevel(t *testing.T) {
 	}
 	const load = `FUNCTION LOAD "#!lua name=valkey\nserver.register_function('f', function() end)"`
 	for _, c := range []struct {
-		level                   kv.FormatLevel
-		version, loaded, events string
-	}{{kv.LevelDocuments, "7.4.2", "upgrade-format", "upgrade-format"}, {kv.LevelSites, "8.4.0", "valkey", "+OK"}} {
+		level                          kv.FormatLevel
+		version, loaded, events, arity string
+	}{
+		{kv.LevelDocuments, "7.4.2", "upgrade-format", "upgrade-format", "unknown command"},
+		{kv.LevelSites, "8.4.0", "valkey", "+OK", "wrong number"},
+	} {
 		level.Store(uint32(c.level))
 		for command, want := range map[string]string{
 			"HELLO": c.version, "INFO server": "redis_version:" + c.version, "LOLWUT": c.version, load: c.loaded,
 			"CONFIG SET notify-keyspace-events Eo": c.events, "CONFIG SET notify-keyspace-events KAc": c.events,
-			"CONFIG SET notify-keyspace-events En": "+OK",
+			"CONFIG SET notify-keyspace-events En": "+OK", "BF.ADD": c.arity, "XNACK": c.arity,
 		} {
 			if got := ask(command); !strings.Contains(got, want) {
 				t.Errorf("%s at level %d: got %q, want %q", command, c.level, got, want)
 			}
 		}
 	}
+}
+
+func TestBrokenLibrariesFollowTheLevel(t *testing.T) {
+	var level atomic.Uint32
+	s := newAccessServer(t, func(c *Config) {
+		c.Level = func() kv.FormatLevel { return kv.FormatLevel(level.Load()) }
+		c.Code = map[string]string{"lvalkey": "#!lua name=valkey\nserver.register_function('f', function() end)"}
+	})
+	require.Equal(t, len(s.BrokenLibraries()), 1)
+	level.Store(uint32(kv.LevelSites))
+	require.Equal(t, len(s.BrokenLibraries()), 0)
 }
 
 // The level may seem low at a start, while the servers have yet to connect.

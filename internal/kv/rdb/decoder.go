@@ -34,6 +34,7 @@ type decoder struct {
 	pace      Pace   // may be nil
 	maxString uint64 // bytes
 	maxFilter uint64 // bytes of all layers of a Bloom filter
+	maxSpill  uint64 // bytes of all its layers but the last
 }
 
 func (s *decoder) fail(format string, args ...any) {

@@ -72,12 +72,13 @@ func (m *memberDecoder) readUpToLastBits() (f *bloom.Filter, last Source) {
 		m.fail("the Bloom filter %.60q has %d layers", s.key, s.layers)
 	}
 	for m.err == nil {
-		layer, bits := m.beginLayer(m.maxFilter - f.Bytes())
 		if uint64(len(f.Layers)) == s.layers-1 {
+			layer, bits := m.beginLayer(f.Bytes(), m.maxFilter)
 			layer.Items = s.items - f.Items()
 			f.Layers, last = append(f.Layers, layer), bits
 			break
 		}
+		layer, bits := m.beginLayer(f.Bytes(), m.maxSpill)
 		m.copyBits(m.spill, bits, layer.Bytes)
 		layer.Items = m.readUnsignedField()
 		f.Layers = append(f.Layers, layer)
@@ -88,8 +89,8 @@ func (m *memberDecoder) readUpToLastBits() (f *bloom.Filter, last Source) {
 	return f, last
 }
 
-// beginLayer reads a layer up to its bytes, of which there may be at most limit.
-func (m *memberDecoder) beginLayer(limit uint64) (layer bloom.Layer, bits Source) {
+// beginLayer reads a layer up to its bytes, which begin at start and may not end beyond limit.
+func (m *memberDecoder) beginLayer(start, limit uint64) (layer bloom.Layer, bits Source) {
 	layer.Capacity = m.readUnsignedField()
 	layer.Rate = m.readDoubleField()
 	layer.Hashes = uint32(min(m.readUnsignedField(), math.MaxUint32))
@@ -100,8 +101,8 @@ func (m *memberDecoder) beginLayer(limit uint64) (layer bloom.Layer, bits Source
 	}
 	m.expectField(moduleString)
 	size, bits := m.readLongString()
-	if uint64(size) > limit {
-		m.fail("the Bloom filter %.60q %w of %d bytes", m.filter.key, ErrFilterTooLarge, m.maxFilter)
+	if uint64(size) > limit-start {
+		m.fail("the Bloom filter %.60q %w of %d bytes", m.filter.key, ErrFilterTooLarge, limit)
 	}
 	layer.Bytes = uint64(size)
 	return layer, bits
@@ -110,6 +111,9 @@ func (m *memberDecoder) beginLayer(limit uint64) (layer bloom.Layer, bits Source
 func (m *memberDecoder) copyBits(to Sink, from Source, size uint64) {
 	for size > 0 && m.err == nil {
 		n := min(size, skipBytes)
+		if m.pace != nil { // few bytes of a payload can expand to many
+			m.pace(int(n))
+		}
 		m.entry = m.readGrowing(m.entry, from, int64(n))
 		_, err := to.Write(m.entry)
 		m.recordError(err)

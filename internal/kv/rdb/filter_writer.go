@@ -65,14 +65,11 @@ func (f *filterEncoder) beginLayer() {
 func (f *filterEncoder) endLayer() error {
 	l := &f.filter.Layers[f.layer]
 	if f.packed != nil {
-		size, err := f.packed.close()
+		err := f.encodePacked(f.packed, l.Bytes)
 		if err != nil {
 			return err
 		}
-		f.b, f.packed = appendLength(appendLength(append(f.b, lzfPrefix), size), l.Bytes), nil
-		if err := f.spill.MoveTo(f.encoder); err != nil {
-			return err
-		}
+		f.packed = nil
 	}
 	f.b = appendUnsignedFields(f.b, l.Items)
 	f.layer++

@@ -74,6 +74,16 @@ func (z *lzfWriter) emit(p ...byte) {
 	_, _ = z.out.Write(p) // the error is sticky
 }
 
+// encodePacked closes a writer whose output went to the spill, and encodes that as a string of size bytes.
+func (e *encoder) encodePacked(z *lzfWriter, size uint64) error {
+	packedSize, err := z.close()
+	if err != nil {
+		return err
+	}
+	e.b = appendLength(appendLength(append(e.b, lzfPrefix), packedSize), size)
+	return e.spill.MoveTo(e)
+}
+
 // close writes the rest, and returns the size of the output.
 func (z *lzfWriter) close() (size uint64, err error) {
 	z.endZeros()

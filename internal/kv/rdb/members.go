@@ -87,9 +87,12 @@ func (v *stringValue) Read(p []byte) (int, error) {
 }
 
 // ReadString returns the whole value of a string that DecodePayload has returned.
-func (r *Record) ReadString() ([]byte, error) {
+func (r *Record) ReadString() ([]byte, error) { return r.ReadPart([]byte{}, r.Size) }
+
+// ReadPart reads the next n bytes of such a string into buf, which it overwrites.
+func (r *Record) ReadPart(buf []byte, n int64) ([]byte, error) {
 	v := r.Value.(*stringValue)
-	text := v.decoder.readGrowing([]byte{}, v, r.Size)
+	text := v.decoder.readGrowing(buf, v, n)
 	return text, v.decoder.err
 }
 

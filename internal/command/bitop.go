@@ -1,7 +1,6 @@
 package command
 
 import (
-	"bytes"
 	"slices"
 	"strings"
 
@@ -92,13 +91,10 @@ func openStrings(rs []*Record, e *Env) []stringValue {
 // combineIntoPieces returns a result that is too long for a flat string. It computes one window at a time, and skips
 // those in which no source has a piece.
 func combineIntoPieces(op int64, sources []*Record, length int, e *Env) *tree.Collection {
-	const piecesPerWindow = 256
-	e.Trees.RequireLongRun()
-	e.reserveForPieces(length)
 	e.Trees.CloseAll()
 	values := openStrings(sources, e)
-	combined := openPieces(nil, e)
-	windowBytes := piecesPerWindow * combined.size
+	combined := beginLongString(length, e)
+	windowBytes := combined.windowBytes()
 	window := newBitResult(op, windowBytes)
 	for from := 0; from < length; from += windowBytes {
 		to := min(from+windowBytes, length)
@@ -108,10 +104,7 @@ func combineIntoPieces(op int64, sources []*Record, length int, e *Env) *tree.Co
 		}
 		window.moveTo(from, to)
 		window.combine(op, values)
-		e.chargeBytes(to - from)
-		if isLast || bytes.Count(window.out, []byte{0}) < len(window.out) {
-			combined.appendAt(window.out, from)
-		}
+		combined.appendWindow(window.out, from, length)
 	}
 	return combined.c
 }

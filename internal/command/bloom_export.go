@@ -80,6 +80,7 @@ func (r *Record) buildFilter(chunks rdb.Members, e *Env) (commit func(), err err
 	}
 	f := readFilter(e.newCollection(), e)
 	begin := func(layout *bloom.Filter) error {
+		e.reserveForPieces(int(layout.Bytes()))
 		f.create(*layout)
 		return nil
 	}

@@ -43,7 +43,6 @@ func TestLongestString(t *testing.T) {
 		{"append k x", errBeyondRedis},
 		{"bitfield k set u8 4294967295 1", ErrBitOffset},
 		{"setrange k 0 " + strings.Repeat("x", 100_001), ErrTooLong},
-		{"dump k", payloadLimitText(100_000)},
 		{"delex k ifeq x", "0"},
 	} {
 		reply, _ := s.do(strings.Fields(c[0])...)

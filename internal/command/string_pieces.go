@@ -192,6 +192,27 @@ func (p *pieces) appendAt(b []byte, offset int) {
 	}
 }
 
+// beginLongString returns a new string to which a long run will append windows, up to a length.
+func beginLongString(length int, e *Env) *pieces {
+	e.Trees.RequireLongRun()
+	e.reserveForPieces(length)
+	return openPieces(nil, e)
+}
+
+func (p *pieces) windowBytes() int {
+	const piecesPerWindow = 256
+	return piecesPerWindow * p.size
+}
+
+// appendWindow is appendAt for a part of a string of this length. It leaves out one that is zero, except at the end.
+func (p *pieces) appendWindow(window []byte, offset, length int) {
+	p.e.chargeBytes(len(window))
+	isLast := offset+len(window) == length
+	if isLast || bytes.Count(window, []byte{0}) < len(window) {
+		p.appendAt(window, offset)
+	}
+}
+
 // newItem returns the piece at start that results from writing b over old. It is valid until the next call.
 func (p *pieces) newItem(start int, old, b []byte, offset int) tree.Item {
 	p.scratch = append(binary.BigEndian.AppendUint32(p.scratch[:0], uint32(start)), old...)

@@ -308,6 +308,22 @@ func TestJSONReportsOfOtherServers(t *testing.T) {
 			json.set k $ [1,2,3] → OK
 			json.del k $[*] → 3
 			exists k → 0`,
+		"RedisJSON 513: deleting an element shifts the next": `
+			json.set k $ [0,1,2,3,4] → OK
+			json.del k $[2,3] → 2
+			json.get k → [0,1,4]`,
+		"RedisJSON 754: deleting inside a deleted element": `
+			json.set k $ [[1],[1,2,3]] → OK
+			json.del k $..[0] → 2
+			json.get k → [[2,3]]`,
+		"RedisJSON 1374: a filter deletes only ten elements": `
+			json.set k $ [1,1,1,1,1,1,1,1,1,1,1,1,1,14] → OK
+			json.del k $[?(@==1)] → 13
+			json.get k → [14]`,
+		"valkey-json 79: deleting members of an object by a filter": `
+			json.set k $ {"root":{"1":{"v":1},"2":{"v":3},"3":{"v":4}}} → OK
+			json.del k $.root[?(@.v>2)] → 2
+			json.get k → {"root":{"1":{"v":1}}}`,
 		"RedisJSON 609: MGET of another type": `
 			json.set k . 1 → OK
 			set s 1 → OK

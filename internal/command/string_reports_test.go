@@ -39,15 +39,19 @@ func TestReportedStringFaults(t *testing.T) {
 	for name, steps := range reportedCases {
 		for _, cfg := range []tree.Config{inMemory, tinyPieces(64), tinyPieces(4096)} {
 			t.Run(fmt.Sprintf("%s/%d", name, cfg.PageBytes), func(t *testing.T) {
-				s := newPagedKeyspace(t, cfg)
-				for step := range strings.SplitSeq(steps, "; ") {
-					line, want, _ := strings.Cut(step, " = ")
-					got, _ := s.do(strings.Split(line, " ")...)
-					if got != want {
-						t.Errorf("%q replied %q, want %q", line, got, want)
-					}
-				}
+				expectSteps(t, newPagedKeyspace(t, cfg), steps)
 			})
+		}
+	}
+}
+
+func expectSteps(t *testing.T, s *pagedKeyspace, steps string) {
+	t.Helper()
+	for step := range strings.SplitSeq(steps, "; ") {
+		line, want, _ := strings.Cut(step, " = ")
+		got, _ := s.do(strings.Split(line, " ")...)
+		if got != want {
+			t.Errorf("%q replied %q, want %q", line, got, want)
 		}
 	}
 }

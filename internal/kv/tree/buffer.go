@@ -41,23 +41,29 @@ func (n *node) setChild(i int, buffer []byte, r ref) {
 }
 
 // appendToBuffer adds a splice to the buffer of item i, and reports whether it had room.
-//
-// A removed or replaced item keeps its space until the splice reaches its leaf. So a buffer is also full when
-// such items, at the subtree's average size, would exceed twice its capacity. That average hides a
-// large item among small ones, so an overwrite that shrinks an item by far is never buffered.
 func (n *node) appendToBuffer(i int, s splice, capacity int) bool {
 	old, child := n.buffer(i), n.ref(i)
-	size, average := len(s.item.Key)+len(s.item.Value), child.bytes/child.count
-	if len(old)+size >= capacity || s.remove > 0 && s.inserts && size*shrinkFactor < average {
-		return false
-	}
-	if _, removed := countItems(old, 0); (removed+1)*average > 2*capacity {
+	if len(old)+len(s.item.Key)+len(s.item.Value) >= capacity || !s.isPatch && hidesGarbage(old, s, child, capacity) {
 		return false
 	}
 	var scratch [defaultBufferBytes + maxSpliceOverhead]byte
 	s.tree, child.count = 0, child.count+s.growth()
 	n.setChild(i, s.append(append(scratch[:0], old...)), child)
 	return true
+}
+
+// hidesGarbage reports whether a child's buffer would keep too much space in use with one more splice.
+//
+// A removed or replaced item keeps its space until the splice reaches its leaf. So a buffer is also full when
+// such items, at the subtree's average size, would exceed twice its capacity. That average hides a
+// large item among small ones, so an overwrite that shrinks an item by far is never buffered.
+func hidesGarbage(buffer []byte, s splice, child ref, capacity int) bool {
+	size, average := len(s.item.Key)+len(s.item.Value), child.bytes/child.count
+	if s.remove > 0 && s.inserts && size*shrinkFactor < average {
+		return true
+	}
+	_, removed := countItems(buffer, 0)
+	return (removed+1)*average > 2*capacity
 }
 
 // flushBuffer applies the buffer of item i to its child, and returns the child's new ref and the change of
@@ -110,13 +116,13 @@ func (p *position) applyBuffer(buffer, key []byte) {
 		case s.rank > p.rank:
 		case s.remove > 0:
 			if p.found = p.found && s.inserts; p.found {
-				p.value = s.item.Value
+				p.value = s.result(Item{Value: p.value}).Value
 			}
 		default:
 			if order := bytes.Compare(s.item.Key, key); order < 0 {
 				p.rank++
 			} else if order == 0 {
-				p.value, p.found = s.item.Value, true
+				p.value, p.found = s.result(Item{}).Value, true
 			}
 		}
 	}

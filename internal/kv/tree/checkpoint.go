@@ -167,7 +167,8 @@ func (c *Cache) Writing(value []byte) (named, begun *Checkpoint) {
 // hasLongLog reports whether a checkpoint is due because the record is costly to write or to open.
 func (c *Collection) hasLongLog() bool {
 	cfg := &c.r.Cache.Config
-	return len(c.value) > cfg.CheckpointBytes || max(len(c.dirty), len(c.freed), c.splices) > cfg.CheckpointChanges
+	changes := max(len(c.dirty), len(c.freed), c.splices-c.patches/2)
+	return len(c.value) > cfg.CheckpointBytes || changes > cfg.CheckpointChanges
 }
 
 const (
@@ -200,7 +201,7 @@ func (c *Collection) checkpoint() *Checkpoint {
 	}
 	p.roots, p.floor, p.splices = c.roots, p.base, c.splices
 	c.dirty, c.freed, c.splices, c.point, c.largeBytes = nil, nil, 0, p, 0
-	c.lastLength = len(c.value)
+	c.patches, c.lastLength = 0, len(c.value)
 	cache.points[c.tree] = p
 	cache.keepCollection(c)
 	return p

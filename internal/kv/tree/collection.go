@@ -14,6 +14,7 @@ type Collection struct {
 	roots   [Trees]ref
 	dirty   []*node  // nodes without a page; some are no longer referenced
 	splices int      // since the last checkpoint
+	patches int      // how many of those are patches
 	freed   []Extent // pages that those splices have replaced
 
 	leaves *[Trees]node // reusable memory of a small collection, or nil

@@ -15,7 +15,8 @@ type Config struct {
 	BufferBytes int
 	// A checkpoint starts when the record exceeds CheckpointBytes, or when more than CheckpointChanges
 	// splices, changed nodes or replaced pages have accumulated. Every round writes the whole record, and a
-	// new leader must read the changed nodes again.
+	// new leader must read the changed nodes again. A patch counts as half a splice, because it is short and
+	// seldom flushes a buffer.
 	CheckpointBytes, CheckpointChanges int
 	// MaxRecordBytes and MaxDirtyNodes are the limits at which writers wait for a checkpoint (backpressure).
 	MaxRecordBytes, MaxDirtyNodes int

@@ -16,6 +16,7 @@
 //
 // A change in the middle of a tree waits in a buffer of an inner node, and moves down later (buffer.go).
 // So a checkpoint of changes at random places writes far fewer pages than there are leaves that they affect.
+// A change of a few bytes takes little room there as a patch (patch.go).
 //
 // The trees in memory are a cache of the record and its pages. They are compared with the record before each
 // use, and rebuilt from the log if they differ. So a failed write needs no rollback.

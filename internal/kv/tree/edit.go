@@ -5,6 +5,9 @@ import "bytes"
 // spliceTree applies a splice to its tree, and adjusts the tree's height.
 func (c *Collection) spliceTree(s splice) {
 	c.splices++
+	if s.isPatch {
+		c.patches++
+	}
 	root := &c.roots[s.tree]
 	if root.count == 0 {
 		root.id = c.addNode(c.emptyLeaf(s.tree))
@@ -65,7 +68,7 @@ func (c *Collection) leafToKeep(r ref, s splice) *node {
 
 // addLeaf puts the item of s into a new leaf beside kept, the child of item i. It returns the new index.
 func (c *Collection) addLeaf(n *node, i int, kept *node, s splice) (at int) {
-	leaf, old := newLeaf(s.item, kept, c.r.Cache.PageBytes), n.ref(i)
+	leaf, old := newLeaf(s.result(Item{}), kept, c.r.Cache.PageBytes), n.ref(i)
 	added := leaf.refAs(c.addNode(leaf))
 	kept.sealed = true
 	c.r.Cache.demote(old.id)

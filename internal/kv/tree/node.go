@@ -185,10 +185,12 @@ func (n *node) spliceLeaf(s splice) int {
 	case !s.inserts:
 		n.remove(s.rank, s.rank+1)
 		return -1
+	case s.patchesOld():
+		n.patchLeaf(s)
 	case s.remove > 0:
 		n.replace(s.rank, s.item)
 	default:
-		n.insert(s.rank, s.item)
+		n.insert(s.rank, s.result(Item{}))
 	}
 	return s.rank
 }

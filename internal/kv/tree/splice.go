@@ -14,6 +14,8 @@ import (
 type splice struct {
 	tree, rank, remove int
 	inserts            bool
+	isPatch            bool // see patch.go
+	offset             int  // of a patch
 	item               Item
 }
 
@@ -29,18 +31,31 @@ func (s *splice) inserted() int {
 func (s *splice) growth() int { return s.inserted() - s.remove }
 
 func (s *splice) append(b []byte) []byte {
-	b = binary.AppendUvarint(b, uint64(s.remove<<2|s.tree<<1|s.inserted()))
+	remove := s.remove
+	if s.isPatch {
+		remove += patchBase + 2*s.offset
+	}
+	b = binary.AppendUvarint(b, uint64(remove<<2|s.tree<<1|s.inserted()))
 	if b = binary.AppendUvarint(b, uint64(s.rank)); s.inserts {
 		b = appendItem(b, s.item)
 	}
 	return b
 }
 
+// setNumbers sets all fields but the item from the first two numbers of the encoding.
+func (s *splice) setNumbers(what, rank int) {
+	s.tree, s.rank, s.remove, s.inserts = what>>1&1, rank, what>>2, what&1 != 0
+	s.isPatch = s.inserts && s.remove >= patchBase
+	if s.isPatch {
+		s.offset, s.remove = (s.remove-patchBase)>>1, s.remove&1
+	}
+}
+
 // decode reads the first splice of a log, and returns the rest. The item aliases the log.
 func (s *splice) decode(log []byte) (rest []byte) {
 	what, i := binary.Uvarint(log)
 	rank, j := binary.Uvarint(log[i:])
-	s.tree, s.rank, s.remove, s.inserts = int(what>>1&1), int(rank), int(what>>2), what&1 != 0
+	s.setNumbers(int(what), int(rank))
 	size := 0
 	if s.item = (Item{}); s.inserts {
 		s.item, size = decodeItem(log[i+j:])

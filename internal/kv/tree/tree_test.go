@@ -134,15 +134,31 @@ func changeBoth(rng *rand.Rand, c *Collection, t int, model []Item, keyed, grows
 		return slices.Delete(model, rank, rank+n)
 	}
 	it := Item{Value: bytes.Repeat([]byte{byte(rng.Int())}, []int{0, 1, 3, 10, 10, 30, 30, 700}[rng.IntN(8)])}
+	if rank < len(model) && rng.IntN(4) == 0 {
+		offset, b := rng.IntN(20), it.Value[:min(len(it.Value), 2)]
+		c.Patch(t, rank, offset, b)
+		value := slices.Concat(model[rank].Value, make([]byte, max(0, offset+len(b)-len(model[rank].Value))))
+		copy(value[offset:], b)
+		model[rank].Value = value
+	}
+	zeros := max(0, rng.IntN(60)-40)
+	it.Value = append(make([]byte, zeros), it.Value...)
+	insert := func(rank int) {
+		if zeros == 0 {
+			c.Insert(t, rank, it)
+		} else {
+			c.InsertPadded(t, rank, zeros, Item{it.Key, it.Value[zeros:]})
+		}
+	}
 	if !keyed {
-		c.Insert(t, rank, it)
+		insert(rank)
 		return slices.Insert(model, rank, it)
 	}
 	it.Key = fmt.Appendf(nil, "%06d", rng.IntN(2000))
 	if rank, _, found := c.Find(t, it.Key); found {
 		c.Replace(t, rank, it)
 	} else {
-		c.Insert(t, rank, it)
+		insert(rank)
 	}
 	rank, found := slices.BinarySearchFunc(model, it.Key, func(a Item, k []byte) int { return bytes.Compare(a.Key, k) })
 	if found {
@@ -284,6 +300,16 @@ func TestRecordFormat(t *testing.T) {
 	want := "\x01\x07" + string(make([]byte, 7+8+2*18)) + "\x01\x00\x01\x02kvv" + "\x03\x00\x01\x00s" + "\x01\x01\x00\x0a0123456789" + "\x06\x00"
 	if got := string(c.Encode(nil)); got != want {
 		t.Errorf("paged record: got %q, want %q", got, want)
+	}
+	c.Patch(0, 1, 3, []byte("p"))
+	c.InsertPadded(1, 0, maxPatchOffset, Item{[]byte("k"), []byte("v")})
+	want += "\x25\x01\x00\x01p" + "\x83\x10\x00\x01\x01kv"
+	if got := c.Encode(nil); string(got) != want || !IsRecord(got) {
+		t.Errorf("record with patches: got %q, want %q, which must be valid", got, want)
+	}
+	c.Patch(0, 0, maxPatchOffset+1, nil)
+	if IsRecord(c.Encode(nil)) {
+		t.Error("a patch beyond the largest offset is valid")
 	}
 }
 

@@ -83,11 +83,12 @@ func isLog(log []byte, counts [Trees]int) bool {
 	for len(log) > 0 {
 		what, rest, hasWhat := cutNumber(log)
 		rank, rest, hasRank := cutNumber(rest)
-		s := splice{tree: what >> 1 & 1, rank: rank, remove: what >> 2, inserts: what&1 != 0}
+		var s splice
+		s.setNumbers(what, rank)
 		ok := hasWhat && hasRank && s.remove <= counts[s.tree]-s.rank
 		if ok && s.inserts {
 			_, rest, ok = cutItem(rest)
-			ok = ok && s.remove <= 1
+			ok = ok && s.offset <= maxPatchOffset
 		}
 		if !ok {
 			return false

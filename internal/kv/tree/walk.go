@@ -1,6 +1,9 @@
 package tree
 
-import "iter"
+import (
+	"iter"
+	"slices"
+)
 
 // At returns the item of a rank. ok is false if the rank is out of range or its page is missing.
 func (c *Collection) At(t, rank int) (it Item, ok bool) {
@@ -34,6 +37,8 @@ type walker struct {
 	left     int // items that the iteration has not reached yet
 	misses   int // missing pages so far
 	missed   ID  // the last of them, which the walk may reach once for each splice in a buffer
+
+	patches []splice // those that the next item has yet to receive, the latest first
 }
 
 // visit yields the ranks [from, to) of a subtree, and reports whether the iteration continues.
@@ -85,6 +90,9 @@ func (w *walker) visit(r ref, from, to int, yield func(Item) bool) bool {
 }
 
 func (w *walker) emit(it Item, yield func(Item) bool) bool {
+	for _, s := range slices.Backward(w.patches) {
+		it = s.result(it)
+	}
 	w.left--
 	w.c.r.Charge(1 + (len(it.Key)+len(it.Value))/bytesPerUnit)
 	return yield(it)
@@ -117,13 +125,24 @@ func (w *walker) visitSpliced(r ref, splices []splice, from, to int, yield func(
 			from, to = from-s.growth(), to-s.growth()
 		case w.backward:
 			return w.visitSpliced(r, earlier, s.rank+s.remove, to-s.growth(), yield) &&
-				(!s.inserts || w.emit(s.item, yield)) && w.visitSpliced(r, earlier, from, s.rank, yield)
+				w.visitInserted(r, earlier, s, yield) && w.visitSpliced(r, earlier, from, s.rank, yield)
 		default:
 			return w.visitSpliced(r, earlier, from, s.rank, yield) &&
-				(!s.inserts || w.emit(s.item, yield)) && w.visitSpliced(r, earlier, s.rank+s.remove, to-s.growth(), yield)
+				w.visitInserted(r, earlier, s, yield) && w.visitSpliced(r, earlier, s.rank+s.remove, to-s.growth(), yield)
 		}
 	}
 	return w.visit(r, from, to, yield)
+}
+
+// visitInserted yields the item that s inserts, if any, in a subtree as it is after the earlier splices.
+func (w *walker) visitInserted(r ref, earlier []splice, s *splice, yield func(Item) bool) bool {
+	if !s.patchesOld() {
+		return !s.inserts || w.emit(s.result(Item{}), yield)
+	}
+	w.patches = append(w.patches, *s)
+	continues := w.visitSpliced(r, earlier, s.rank, s.rank+1, yield)
+	w.patches = w.patches[:len(w.patches)-1]
+	return continues
 }
 
 // maxReadAhead limits the pages that are requested before they are known to be needed.

@@ -14,7 +14,7 @@ import (
 //	tree 0  the bits of all layers, as the pieces of a paged string. Those without a piece are zero
 //	tree 1  the settings, and then one item for each layer. They have no keys, and are encoded as in a header
 //
-// So an empty filter of any capacity takes no space, and an add rewrites one small item beside its bits.
+// So an empty filter of any capacity takes no space, and an add patches one small item beside its bits.
 type filter struct {
 	bloom.Filter // without layers if the key does not exist, or if their page is missing
 	bits         *pieces
@@ -26,9 +26,8 @@ const layerTree = 1
 // filterPieceBytes is part of the format: each piece of a filter starts at a multiple of it, and is no longer. So
 // one search finds a bit.
 //
-// An add rewrites a piece for each hash, at random places. With pieces this short, a buffer of the tree collects
-// ten such changes before a page is rewritten, and with those of a string only one. The price is 6 bytes of key and
-// lengths for each piece.
+// An add patches a piece for each hash, at random places. In a nearly empty filter each bit takes a piece of its own,
+// so short pieces keep its pages few. The price is 6 bytes of key and lengths for each piece.
 const filterPieceBytes = 16
 
 // openFilter returns the record's filter, or nil if the key has another type.
@@ -71,11 +70,11 @@ func (f *filter) create(from bloom.Filter) {
 func (f *filter) storeLayers(from int) {
 	c := f.bits.c
 	for i := from; i < len(f.Layers); i++ {
-		it := tree.Item{Value: f.Layers[i].Append(nil)}
 		if rank := 1 + i; rank < c.Len(layerTree) {
-			c.Replace(layerTree, rank, it)
+			offset, items := f.Layers[i].EncodeItems()
+			c.Patch(layerTree, rank, offset, items)
 		} else {
-			c.Insert(layerTree, rank, it)
+			c.Insert(layerTree, rank, tree.Item{Value: f.Layers[i].Append(nil)})
 		}
 	}
 }
@@ -177,10 +176,11 @@ func (f *filter) setBit(offset int, mask byte) {
 	if old&mask != 0 || p.e.Trees.Lacks() {
 		return
 	}
-	changed := p.newItem(p.alignDown(offset), piece, []byte{old | mask}, offset)
+	start := p.alignDown(offset)
+	changed := p.newItem(start, nil, []byte{old | mask}, start)
 	if piece == nil {
-		p.c.Insert(0, rank, changed)
+		p.c.InsertPadded(0, rank, offset-start, changed)
 	} else {
-		p.c.Replace(0, rank, changed)
+		p.c.Patch(0, rank, offset-start, changed.Value)
 	}
 }

@@ -217,7 +217,7 @@ func TestForgedHeaders(t *testing.T) {
 
 // The changes of several adds share each page that is rewritten.
 func TestAddWritesFewBytes(t *testing.T) {
-	const adds, limit = 1000, 7000
+	const adds, limit = 1000, 3500
 	s, written := newPagedKeyspace(t, tree.DefaultConfig()), 0
 	s.call("bf.reserve k 0.001 200000")
 	s.call("bf.loadchunk k 390001", strings.Repeat("\x11", 390_000))

@@ -65,6 +65,9 @@ func (l *Layer) Append(b []byte) []byte {
 	return append(order.AppendUint64(b, l.Capacity), 0)
 }
 
+// EncodeItems returns the bytes of Layer.Append that hold l.Items, and their offset. No other field changes.
+func (l *Layer) EncodeItems() (offset int, b []byte) { return 16, order.AppendUint64(nil, l.Items) }
+
 // DecodeLayer is the inverse of Layer.Append.
 func DecodeLayer(b []byte) Layer {
 	return Layer{

@@ -128,6 +128,9 @@ func typesOfLastRelease(t *testing.T, prefix string) *sampledata.Set {
 	if knowsDocuments(t) {
 		data.Add(sampledata.Documents(prefix))
 	}
+	if knowsLevelSites(t) {
+		data.Add(sampledata.LevelSites(prefix))
+	}
 	return data
 }
 

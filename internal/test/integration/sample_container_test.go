@@ -16,8 +16,8 @@ import (
 // container, and its archive, as a release left them when it was killed. The store has imported the files of
 // a Redis, which are still there, and has changed their keys since. The archive has a base, later changes,
 // and a flush of database 1. Since 0.5.0, both have JSON documents and paged strings, and the volume has a
-// popped job that is not confirmed. Never regenerate a sample: if this test fails, existing data cannot be
-// opened.
+// popped job that is not confirmed. Since 0.6.0, both have the data of kv.LevelSites, and the volume has its
+// settings. Never regenerate the sample of a published release: if this test fails, existing data cannot be opened.
 func TestSampleOfOneContainer(t *testing.T) {
 	t.Parallel()
 	if *sampleRelease != "" {
@@ -46,8 +46,11 @@ func checkContainerSample(t *testing.T, release, file string) {
 	c := startContainer(t, binaries, dir)
 	checkContainerKeys(t, release, c.address)
 	if hasDocuments(release) {
-		checkPagedStrings(t, c.address, "base:paged", "change:paged")
+		checkPagedStrings(t, release, c.address, "base", "change")
 		checkReturnedJob(t, c.address)
+	}
+	if hasLevelSites(release) {
+		sampledata.LevelSitesSettings().Check(t, sampleDatabase(t, c.address))
 	}
 	sampledata.LoadedScript().Check(t, sampleDatabase(t, c.address))
 	expectReplies(t, c.address, 0, map[string]string{
@@ -77,6 +80,9 @@ func checkContainerKeys(t *testing.T, release, address string) {
 	sampledata.AllTypes("change").Check(t, db)
 	if hasDocuments(release) {
 		checkSampleDocuments(t, address, "base", "change")
+	}
+	if hasLevelSites(release) {
+		checkSampleLevelSites(t, address, "base", "change")
 	}
 }
 
@@ -109,6 +115,9 @@ func writeContainerSample(t *testing.T, file string) {
 	sendCommands(t, c.address, "SET changed store", "DEL deleted", "LPOP jobs", "RPUSH jobs d",
 		"CONFIG SET timeout 86400", "ACL SETUSER app on >word ~app:* +@read",
 		"SELECT 1", "SET flushed value", "FLUSHDB")
+	if knowsLevelSites(t) {
+		sampledata.LevelSitesSettings().Write(t, db)
+	}
 	sendCommands(t, c.address, "CONFIG SET redeliver queue redeliver-window 3600000",
 		"SELECT 3", "RPUSH queue popped waiting")
 	worker := load.PatientClient(c.address, 3)

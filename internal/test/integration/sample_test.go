@@ -20,7 +20,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// With the programs of a release in $DS_LAST_RELEASE/bin:
+// With the sources of a release in $DS_LAST_RELEASE, and its programs in $DS_LAST_RELEASE/bin:
 //
 //	go test ./internal/test/integration -run TestSampleOf -write 1.2.3
 var sampleRelease = flag.String("write", "", "write the samples of this release")
@@ -29,7 +29,8 @@ const sampleKeys = 200
 
 // The samples in testdata/volumes are the volumes of three routers and four servers, as a release left
 // them: resized, with writes pending for one server, a changed setting and users. Since 0.3.0 they hold every
-// type of their release. Never regenerate a sample: if this test fails, existing stores cannot be opened.
+// type of their release, and since 0.6.0 all else that needs kv.LevelSites. Never regenerate the sample of a
+// published release: if this test fails, existing stores cannot be opened.
 func TestSampleOfThreeRouters(t *testing.T) {
 	t.Parallel()
 	if *sampleRelease != "" {
@@ -45,7 +46,8 @@ func TestSampleOfThreeRouters(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
 			runTar(t, "-xJf", file, "-C", dir)
-			s := startSampleStore(t, binaries, dir)
+			// 4 MiB is the default of a router with 128 MiB, and of package embed.
+			s := startSampleStore(t, binaries, dir, "--max-value", "4MiB")
 			require.NoError(t, testbed.WaitConverged(s.ctx, s.client, time.Now(), waitTimeout))
 			s.checkSampleStrings()
 			if release == "0.2.0" {
@@ -56,7 +58,11 @@ func TestSampleOfThreeRouters(t *testing.T) {
 			}
 			if hasDocuments(release) {
 				checkSampleDocuments(t, s.Clients(), "replicated", "hinted")
-				checkPagedStrings(t, s.Clients(), "hinted:paged", "replicated:paged")
+				checkPagedStrings(t, release, s.Clients(), "replicated", "hinted")
+			}
+			if hasLevelSites(release) {
+				checkSampleLevelSites(t, s.Clients(), "replicated", "hinted")
+				sampledata.LevelSitesSettings().Check(t, s.client)
 			}
 			if release == "0.3.0" {
 				s.checkOversizedData()
@@ -116,11 +122,28 @@ func checkSampleDocuments(t *testing.T, address string, prefixes ...string) {
 	}
 }
 
-// checkPagedStrings checks that exactly these keys, given in sorted order, are stored as paged strings. Their
-// values do not show that.
-func checkPagedStrings(t *testing.T, address string, want ...string) {
+// hasLevelSites reports whether the samples of a release have the data of kv.LevelSites.
+func hasLevelSites(release string) bool { return hasDocuments(release) && release != "0.5.0" }
+
+func checkSampleLevelSites(t *testing.T, address string, prefixes ...string) {
 	t.Helper()
-	var keys []string
+	db := sampleDatabase(t, address)
+	for _, prefix := range prefixes {
+		sampledata.LevelSites(prefix).Check(t, db)
+	}
+}
+
+// checkPagedStrings checks which keys are stored as paged strings. Their values do not show that.
+func checkPagedStrings(t *testing.T, release, address string, prefixes ...string) {
+	t.Helper()
+	var keys, want []string
+	for _, prefix := range prefixes {
+		want = append(want, prefix+":paged")
+		if hasLevelSites(release) {
+			want = append(want, prefix+":long")
+		}
+	}
+	slices.Sort(want)
 	scan := sampleDatabase(t, address).ScanType(t.Context(), 0, "", 1000, kv.TypePagedString.ScanName()).Iterator()
 	for scan.Next(t.Context()) {
 		keys = append(keys, scan.Val())
@@ -130,10 +153,9 @@ func checkPagedStrings(t *testing.T, address string, want ...string) {
 	require.Equal(t, fmt.Sprint(keys), fmt.Sprint(want))
 }
 
-func startSampleStore(t *testing.T, b testbed.Binaries, dir string) *scenario {
+func startSampleStore(t *testing.T, b testbed.Binaries, dir string, flags ...string) *scenario {
 	t.Helper()
-	// 4 MiB is the default of a router with 128 MiB, and of package embed.
-	s := defineStore(t, testbed.Config{Binaries: b, Dir: dir, Routers: 3, Flags: append([]string{"--max-value", "4MiB"}, timings...)})
+	s := defineStore(t, testbed.Config{Binaries: b, Dir: dir, Routers: 3, Flags: slices.Concat(flags, timings)})
 	s.AddServer()
 	require.NoError(t, s.Start(s.ctx))
 	require.NoError(t, testbed.WaitInSync(s.ctx, s.client, 4, waitTimeout))
@@ -167,6 +189,9 @@ func writeGroupSample(t *testing.T, file string) {
 		do("SET", fmt.Sprint("key-", i), fmt.Sprint("value ", i))
 	}
 	typesOfLastRelease(t, "hinted").Write(t, db)
+	if knowsLevelSites(t) {
+		sampledata.LevelSitesSettings().Write(t, db)
+	}
 	s.routersCaughtUp()
 	s.Close()
 	packSample(t, file, dir)

@@ -14,12 +14,20 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
+// endsAtLevelDocuments reports whether the last release's newest level is kv.LevelDocuments.
+func endsAtLevelDocuments(t *testing.T) bool {
+	levels, _ := os.ReadFile(filepath.Join(lastRelease(t), "internal/kv/format_level.go"))
+	return strings.Contains(string(levels), "NewestLevel = LevelDocuments")
+}
+
+// knowsLevelSites reports whether the last release is 0.6.0 or later.
+func knowsLevelSites(t *testing.T) bool { return knowsDocuments(t) && !endsAtLevelDocuments(t) }
+
 // releaseAtLevelDocuments returns the binaries of the last release. It skips the test unless that release's
 // newest level is kv.LevelDocuments.
 func releaseAtLevelDocuments(t *testing.T) testbed.Binaries {
 	t.Helper()
-	levels, _ := os.ReadFile(filepath.Join(lastRelease(t), "internal/kv/format_level.go"))
-	if !strings.Contains(string(levels), "NewestLevel = LevelDocuments") {
+	if !endsAtLevelDocuments(t) {
 		t.Skip("that release has another format level")
 	}
 	return binariesOf(lastRelease(t))

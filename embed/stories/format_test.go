@@ -65,7 +65,12 @@ func sampleSets(release string) []*sampledata.Set {
 	case "0.3.0":
 		return collections
 	}
-	return append(collections, sampledata.Documents("replicated"), sampledata.Documents("hinted"))
+	documents := append(collections, sampledata.Documents("replicated"), sampledata.Documents("hinted"))
+	switch release {
+	case "0.5.0", "0.6.0": // the samples of package integration have the data of level 3 as 0.6.0 writes it
+		return documents
+	}
+	return append(documents, sampledata.LevelSites("replicated"), sampledata.LevelSites("hinted"))
 }
 
 // checkSets reads the sets with each server stopped in turn, so that each replica serves.
@@ -113,6 +118,7 @@ func writeSample(t *testing.T, file string) {
 	db := connect(t, redis.Options{Addr: c.Addr()})
 	sampledata.AllTypes("replicated").Write(t, db)
 	sampledata.Documents("replicated").Write(t, db)
+	sampledata.LevelSites("replicated").Write(t, db)
 	sampledata.LoadedScript().Write(t, db)
 	half := len(pairs) / 2
 	for _, p := range pairs[:half] {
@@ -132,6 +138,7 @@ func writeSample(t *testing.T, file string) {
 	}
 	sampledata.AllTypes("hinted").Write(t, db)
 	sampledata.Documents("hinted").Write(t, db)
+	sampledata.LevelSites("hinted").Write(t, db)
 	c.StopAll()
 	pack(t, filepath.Dir(c.Dir(0)), file)
 }

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/test/load"
@@ -28,11 +26,12 @@ type container struct {
 
 // startContainer starts a store on the subdirectories data and archive of dir, and waits until it serves. The
 // archive keeps all restore points, so the age of a sample does not matter.
-func startContainer(t *testing.T, b testbed.Binaries, dir string) *container {
+func startContainer(t *testing.T, b testbed.Binaries, dir string, flags ...string) *container {
 	t.Helper()
 	archive := filepath.Join(dir, "archive")
 	require.NoError(t, os.MkdirAll(archive, 0o700))
-	p := defineOneProcess(t, b, dir, "--archive", archive, "--archive-keep", "0", "--table-budget", "8MiB")
+	flags = append([]string{"--archive", archive, "--archive-keep", "0", "--table-budget", "8MiB"}, flags...)
+	p := defineOneProcess(t, b, dir, flags...)
 	require.NoError(t, p.Start())
 	require.Success(t)(p.WaitForLog(t.Context(), "Ready to accept connections"))
 	return &container{Program: p, t: t, binaries: b, address: p.Flag("--clients"), archive: archive}
@@ -85,7 +84,7 @@ func restoreToNewStore(t *testing.T, b testbed.Binaries, source string) string {
 // sendCommands sends commands on one connection. All must succeed.
 func sendCommands(t *testing.T, address string, commands ...string) {
 	t.Helper()
-	db := redis.NewClient(&redis.Options{Addr: address, PoolSize: 1, MaxRetries: -1, ReadTimeout: waitTimeout})
+	db := load.Client(address, 0).WithTimeout(waitTimeout)
 	defer db.Close()
 	for _, command := range commands {
 		require.NoError(t, db.Do(t.Context(), splitCommand(command)...).Err())

@@ -34,7 +34,11 @@ func releaseWithoutDocuments(t *testing.T) testbed.Binaries {
 
 // tryDsctl returns the output of a command of today's dsctl, also if it fails.
 func tryDsctl(ctx context.Context, address string, args ...string) string {
-	out, _ := exec.CommandContext(ctx, binaries.Dsctl, append(args, "--addr", address)...).CombinedOutput()
+	return tryDsctlOf(ctx, binaries, address, args...)
+}
+
+func tryDsctlOf(ctx context.Context, b testbed.Binaries, address string, args ...string) string {
+	out, _ := exec.CommandContext(ctx, b.Dsctl, append(args, "--addr", address)...).CombinedOutput()
 	return string(out)
 }
 

@@ -48,33 +48,52 @@ func TestBackupsWithTheLastRelease(t *testing.T) {
 // Each release opens the other's volume and continues its archive, and both restore the result.
 func TestContainerUpgradeAndBack(t *testing.T) {
 	old := releaseWithCommand(t, "archive")
+	if endsAtLevelDocuments(t) {
+		t.Skip("TestLastReleaseContainerReturnsAtLevel2 has these stages")
+	}
 	t.Parallel()
-	dir := t.TempDir()
-	var written []*sampledata.Set
-	checkWritten := func(address string) {
-		db := sampleDatabase(t, address)
-		for _, data := range written {
-			data.Check(t, db)
-		}
-	}
-	runStage := func(name string, b testbed.Binaries) {
-		c := startContainer(t, b, dir)
-		checkWritten(c.address)
-		data := typesOfLastRelease(t, name)
-		data.Write(t, sampleDatabase(t, c.address))
-		written = append(written, data)
-		c.awaitArchived(name)
-		sendCommands(t, c.address, "SAVE")
-		require.NoError(t, c.Stop())
-	}
-	runStage("original", old)
-	runStage("upgraded", binaries)
-	runStage("downgraded", old)
-	runStage("returned", binaries)
+	stages := newContainerStages(t)
+	stages.run("original", old, nil)
+	stages.run("upgraded", binaries, nil)
+	stages.run("downgraded", old, nil)
+	stages.run("returned", binaries, nil)
+	stages.restoreArchive(old)
+	stages.restoreArchive(binaries)
+}
 
-	archive := filepath.Join(dir, "archive")
-	for _, b := range []testbed.Binaries{old, binaries} {
-		runDsctl(t, b, "archive", "verify", archive)
-		checkWritten(restoreToNewStore(t, b, archive))
+// containerStages runs one container after another on the same volume and archive.
+type containerStages struct {
+	t       *testing.T
+	dir     string
+	flags   []string
+	written sampledata.Set
+}
+
+func newContainerStages(t *testing.T, flags ...string) *containerStages {
+	return &containerStages{t: t, dir: t.TempDir(), flags: flags}
+}
+
+// run starts a container, checks the data of the earlier stages, adds its own, and stops it. use may be nil.
+func (s *containerStages) run(name string, b testbed.Binaries, use func(address string)) {
+	c := startContainer(s.t, b, s.dir, s.flags...)
+	db := sampleDatabase(s.t, c.address)
+	s.written.Check(s.t, db)
+	data := typesOfLastRelease(s.t, name)
+	data.Write(s.t, db)
+	s.written.Add(data)
+	if use != nil {
+		use(c.address)
 	}
+	c.awaitArchived(name)
+	sendCommands(s.t, c.address, "SAVE")
+	require.NoError(s.t, c.Stop())
+}
+
+// restoreArchive verifies and restores the archive, checks the data of all stages, and returns the new store's address.
+func (s *containerStages) restoreArchive(b testbed.Binaries) string {
+	archive := filepath.Join(s.dir, "archive")
+	runDsctl(s.t, b, "archive", "verify", archive)
+	address := restoreToNewStore(s.t, b, archive)
+	s.written.Check(s.t, sampleDatabase(s.t, address))
+	return address
 }

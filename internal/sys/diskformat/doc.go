@@ -2,9 +2,7 @@
 // read the volume.
 //
 // The formats of a release are frozen: up to server format 4 and router format 5, which are format level 2
-// of release 0.5.0. What is new belongs to level 3, which release 0.6.0 freezes. Until then, each change that
-// adds a row or a record raises its disk format or the link protocol, so that no build accepts data that it
-// does not know.
+// of release 0.5.0. What is new belongs to level 3, which release 0.6.0 freezes: see kv.FormatLevel.
 //
 // A new format needs an entry in [Server] or [Router], and a sample volume, which is never regenerated:
 //

@@ -38,13 +38,13 @@ func BenchmarkFilters(b *testing.B) {
 				check(b, db.Do(b.Context(), args...).Err())
 			}
 			after := readCosts(b)
-			b.ReportMetric(float64(after.cpuNanos-before.cpuNanos)/float64(calls*items), "cpu-ns/op")
-			b.ReportMetric(float64(after.written-before.written)/float64(calls*items), "written-B/op")
+			b.ReportMetric(float64(after.cpuNanos-before.cpuNanos)/float64(calls*items), "cpu-ns/item")
+			b.ReportMetric(float64(after.written-before.written)/float64(calls*items), "written-B/item")
 		})
 	}
-	measure("SET", "string", 1)
 	for _, key := range []string{"growing", "10MB", "empty1GB"} {
 		measure("BF.MADD", key, 100)
+		measure("SET", "before-"+key, 1) // repeated, because the machine's speed may drift
 		measure("BF.ADD", key, 1)
 		measure("BF.EXISTS", key, 1)
 	}

@@ -147,6 +147,8 @@ func (s *Statement) Answer(words []string) string {
 	switch {
 	case name == DocumentType: // a snapshot has the pieces of the text
 		return prefix + strings.Join(words, "")
+	case name == "paged-string":
+		return "string " + joinPieces(words)
 	case name == "smembers", name == "set", s.Lists():
 		slices.Sort(words)
 	case (name == "hgetall" || name == "hash" || name == "zset") && len(words)%2 == 0:
@@ -158,6 +160,13 @@ func (s *Statement) Answer(words []string) string {
 		return prefix + join(pairs)
 	}
 	return prefix + strings.Join(words, " ")
+}
+
+// allowsAnswer reports whether an answer of the store agrees with the model's reply. The store has no snapshot of a
+// flat string, and the model does not know which strings are paged.
+func (s *Statement) allowsAnswer(reply, answer string) bool {
+	mayLackSnapshot := s.Argv[0] == "dump" && strings.HasPrefix(reply, "string ")
+	return answer == reply || answer == withoutWindows(reply) || mayLackSnapshot && answer == replyWrongType
 }
 
 // LargeMark at the end of a string in the model stands for LargePadding in the store.

@@ -269,8 +269,6 @@ func (ks *keyspace) applyGeneric(s *Statement, low, high int64) (reply string, k
 		return v.kind, true
 	case name == "dump" && v == nil:
 		return replyNil, true
-	case name == "dump" && v.kind == "string":
-		return replyWrongType, true
 	case name == "dump": // the whole content, as a snapshot shows it
 		return v.kind + " " + join(v.members), true
 	case name == "rename" && v == nil, name == "move" && s.number(2) == s.DB:

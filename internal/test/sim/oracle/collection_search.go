@@ -366,7 +366,7 @@ func (m *modelState) run(c *searchCall) bool {
 	for i := range c.Statements {
 		s, before := &c.Statements[i], m.keys
 		reply := m.keys.apply(s, c)
-		if !c.Unknown && (i >= len(c.Answers) || reply != c.Answers[i] && withoutWindows(reply) != c.Answers[i]) {
+		if !c.Unknown && (i >= len(c.Answers) || !s.allowsAnswer(reply, c.Answers[i])) {
 			return false
 		}
 		if c.AddsWatch {

@@ -1,6 +1,7 @@
 package oracle
 
 import (
+	"encoding/binary"
 	"math/bits"
 	"slices"
 	"strconv"
@@ -59,6 +60,16 @@ func editBytes(b []byte, s *Statement) ([]byte, string) {
 		return b, old
 	}
 	return b, strconv.Itoa(len(b))
+}
+
+// joinPieces returns the string that a snapshot describes, in which each piece follows its offset.
+func joinPieces(words []string) string {
+	var b []byte
+	for pair := range slices.Chunk(words, 2) {
+		offset := binary.BigEndian.Uint32([]byte(pair[0]))
+		b = append(padBytes(b, int(offset)), pair[1]...)
+	}
+	return string(b)
 }
 
 // padBytes extends b with zeros, if it is shorter than length.

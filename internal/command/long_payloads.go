@@ -6,8 +6,8 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
-// This file has DUMP and RESTORE for a string or a Bloom filter above Env.MaxValue. It may have Env.MaxString bytes,
-// provided that its compressed payload is within Env.MaxValue.
+// This file has DUMP and RESTORE for a string or a Bloom filter whose plain payload exceeds Env.MaxValue. It may have
+// Env.MaxString bytes, provided that its compressed payload is within Env.MaxValue.
 
 // measureBits returns the length of a string or of a filter's bits, and 0 for any other type.
 func (r *Record) measureBits(e *Env) int64 {
@@ -27,7 +27,7 @@ func (r *Record) encodeLongValue(e *Env) ([]byte, error) {
 	pace := func(n int) {
 		written += n
 		e.chargeBytes(n)
-		e.reserveReply(min(written, int(e.MaxValue)))
+		e.reserveReply(written)
 	}
 	if r.Type == kv.TypeBloom {
 		return rdb.EncodeLongFilter(visitAll(r.openFilter(e).listChunks()), e.MaxValue, pace)

@@ -47,6 +47,14 @@ func TestSparseValuesFitIntoPayloads(t *testing.T) {
 	}
 }
 
+// The plain payload of such a bitmap exceeds the limit by a few bytes. By default, it has 2^28 bits.
+func TestBitmapAtTheLimitFitsIntoAPayload(t *testing.T) {
+	s := newLongKeyspace(t)
+	s.call("setbit k 799999 1")
+	require.Equal(t, s.call("restore copy 0", s.call("dump k")), "OK")
+	require.Equal(t, s.call("digest copy"), s.call("digest k"))
+}
+
 func TestDenseValuesExceedPayloads(t *testing.T) {
 	s, noise := newLongKeyspace(t), make([]byte, 90_000)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
@@ -58,6 +66,6 @@ func TestDenseValuesExceedPayloads(t *testing.T) {
 	for _, key := range []string{"string", "filter"} {
 		s.reserved = 0
 		require.Equal(t, s.call("dump", key), payloadLimitText(100_000))
-		require.Equal(t, s.reserved <= 100_000, true)
+		require.Equal(t, s.reserved <= 2*100_000, true) // the compressed part, and the payload
 	}
 }

@@ -1,6 +1,7 @@
 package staging
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
@@ -35,6 +36,7 @@ type streamSorter struct {
 
 	groups    map[string]bool
 	consumers map[string]uint32 // the first section of each consumer of the current group
+	pending   int64             // its pending rows that have not been passed on
 }
 
 const pendingSection = 0
@@ -70,6 +72,7 @@ func (s *streamSorter) addPending(m *dump.Member) error {
 	group, id, consumer := m.Row[1], m.Row.ID(2), m.Row[3]
 	_, isKnown := s.consumers[string(consumer)]
 	ownerFollows := len(consumer) == 0 && !isKnown
+	s.pending++
 	err := s.addTo(pendingSection, id, m)
 	if err != nil || ownerFollows {
 		return err
@@ -107,8 +110,16 @@ func (s *streamSorter) flush() error {
 		s.made.Row = row.AppendID(s.lastID).AppendID(rdb.StreamID{}).AppendNumbers(s.entries, 0)
 		return s.visit(&s.made)
 	}
-	err := s.buffer.Members(s.visit)
+	err := s.buffer.Members(func(m *dump.Member) error {
+		if m.Row.Kind() == rdb.RowPending {
+			s.pending--
+		}
+		return s.visit(m)
+	})
 	s.buffer.Reset(kv.TypeStream)
 	clear(s.consumers)
+	if err == nil && s.pending > 0 { // the sort has merged rows, but the entry would keep all its owners
+		return errors.New("a group of a stream has a pending entry twice")
+	}
 	return err
 }

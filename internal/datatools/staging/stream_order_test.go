@@ -57,7 +57,9 @@ func TestSortOfAStreamBeyondMemory(t *testing.T) {
 	}
 }
 
-func TestSortRefusesARepeatedGroup(t *testing.T) {
+func TestSortRefusesRepeatedRows(t *testing.T) {
 	_, _, err := sortLines(NewBuffer(kv.TypeSet), []string{"group g 0-0 0 0 0", "group h 0-0 0 0 0", "group g 0-0 0 0 0"})
 	require.ErrorContains(t, err, `the group "g" twice`)
+	_, _, err = sortLines(NewBuffer(kv.TypeSet), []string{"group g 0-0 0 0 0", "pending g 1-0 ada 1 1", "pending g 1-0 bob 2 1"})
+	require.ErrorContains(t, err, "a pending entry twice")
 }

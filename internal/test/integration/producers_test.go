@@ -25,20 +25,36 @@ func (p *resendingProducers) produce(s *scenario, name string) {
 	c := load.Client(s.Clients(), 0)
 	defer c.Close()
 	for n := 0; !p.stopping.Load(); n++ {
-		message := fmt.Sprint(name, "/", n)
-		add := &redis.XAddArgs{Stream: "orders", ProducerID: name, IdempotentID: message, Values: []any{"message", message}}
-		var id string
-		err := testbed.Retry(s.ctx, waitTimeout, "a reply to XADD", func(ctx context.Context) (err error) {
-			id, err = c.XAdd(ctx, add).Result()
-			return err
-		})
-		if err != nil {
-			s.Error(err)
-			return
+		// A kill does not always cause a repeat, so each message is also sent again after its successor.
+		for _, number := range []int{n, max(0, n-1)} {
+			isAcknowledged := p.send(s, c, name, fmt.Sprint(name, "/", number))
+			if !isAcknowledged {
+				return
+			}
 		}
-		p.ids.Store(message, id)
+	}
+}
+
+// send repeats a message until it is acknowledged, and reports whether it was.
+func (p *resendingProducers) send(s *scenario, c *redis.Client, name, message string) bool {
+	add := &redis.XAddArgs{Stream: "orders", ProducerID: name, IdempotentID: message, Values: []any{"message", message}}
+	var id string
+	err := testbed.Retry(s.ctx, waitTimeout, "a reply to XADD", func(ctx context.Context) (err error) {
+		id, err = c.XAdd(ctx, add).Result()
+		return err
+	})
+	if err != nil {
+		s.Error(err)
+		return false
+	}
+	firstID, isRepeat := p.ids.LoadOrStore(message, id)
+	if !isRepeat {
 		p.acknowledged.Add(1)
 	}
+	if firstID != id {
+		s.Errorf("%s was acknowledged as %v, and then as %s", message, firstID, id)
+	}
+	return true
 }
 
 func (p *resendingProducers) awaitProgress(s *scenario) {
@@ -57,7 +73,7 @@ func TestResentMessagesAreAddedOnce(t *testing.T) {
 	}
 	s.retry("the retention is set", func(ctx context.Context) error {
 		s.client.XAdd(ctx, &redis.XAddArgs{Stream: "orders", ID: "0-1", Values: []any{"message", "first"}})
-		return s.client.XCfgSet(ctx, &redis.XCfgSetArgs{Stream: "orders", Duration: 3600}).Err()
+		return s.client.XCfgSet(ctx, &redis.XCfgSetArgs{Stream: "orders", Duration: 3600, MaxSize: 10_000}).Err()
 	})
 	var producers resendingProducers
 	var running sync.WaitGroup

@@ -145,7 +145,7 @@ func (o *feedOracle) observeStep(rt *sim.Router, e *step.Effects) {
 	o.adopting = o.model.adopting
 	for _, ev := range e.Events {
 		lostVolume := ev.Kind == step.EventServerWiped || ev.Kind == step.EventServerRolledBack
-		if ev.Kind == step.EventAdopted || lostVolume && o.mayBeLastClean(rt, ev.Server) {
+		if ev.Kind == step.EventAdopted || lostVolume && mayBeLastClean(o.w, rt, ev.Server) {
 			o.allowLoss()
 		}
 	}
@@ -194,11 +194,11 @@ func (o *feedOracle) observeReply(now coord.Progress, rp *step.Reply, body []byt
 }
 
 // mayBeLastClean reports whether server n shares a partition only with servers that have dirty replicas.
-func (o *feedOracle) mayBeLastClean(rt *sim.Router, n placement.Server) bool {
+func mayBeLastClean(w *sim.World, rt *sim.Router, n placement.Server) bool {
 	places := &rt.Layout().Places
 	for p := range places.PartitionsOf(n) {
 		clean := func(s *sim.Server) bool { return places.Copy(p, s.Number()) >= 0 && !rt.Contact(s.Number()).Dirty }
-		if !slices.ContainsFunc(o.w.Servers, clean) {
+		if !slices.ContainsFunc(w.Servers, clean) {
 			return true
 		}
 	}

@@ -65,7 +65,9 @@ func (sr *standbyReaders) recordTime() {
 
 // onEvent excuses the reads in progress when the wipe of a server turns out to have destroyed last replicas.
 func (sr *standbyReaders) onEvent(ev step.Event) {
-	if !sr.records.lostVolume || ev.Kind != step.EventCleanLost && ev.Kind != step.EventLost {
+	// Replicas that were dirty already, as after an earlier wipe, cause no EventCleanLost.
+	wipedLast := ev.Kind == step.EventServerWiped && mayBeLastClean(sr.world, sr.world.Router, ev.Server)
+	if !sr.records.lostVolume || !wipedLast && ev.Kind != step.EventCleanLost && ev.Kind != step.EventLost {
 		return
 	}
 	if ev.Kind == step.EventLost {

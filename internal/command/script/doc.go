@@ -22,4 +22,6 @@
 // which may be discarded. Libraries and loaded scripts are rows of the journal that the core never sees
 // (internal/frontend/respserver/code_store.go). Rejected: hidden records, without whose servers a new
 // leader could run no function.
+//
+//test:norace
 package script

@@ -79,6 +79,9 @@ func exchange(t *testing.T, addr, in string) string {
 	return out.String()
 }
 
+// withNewerOptions are the commands that have options which Redis 7.0 lacks, such as KEEPREF, CLAIM or AGGREGATE COUNT.
+var withNewerOptions = []string{"xadd", "xtrim", "xreadgroup", "zinter", "zinterstore", "zunion", "zunionstore"}
+
 // RunCommandInfo compares the store's command metadata with that of Redis.
 func RunCommandInfo(t *testing.T, addr string) {
 	a, b := dial(t, addr), dial(t, StartRedis(t))
@@ -88,8 +91,8 @@ func RunCommandInfo(t *testing.T, addr string) {
 			continue // WITHSCORE and NOVALUES are newer than this Redis
 		}
 		for _, about := range []string{"INFO", "DOCS"} {
-			if about == "DOCS" && (name == "xadd" || name == "xtrim" || name == "xreadgroup") {
-				continue // so are KEEPREF, DELREF, ACKED and CLAIM
+			if about == "DOCS" && slices.Contains(withNewerOptions, name) {
+				continue
 			}
 			got, err1 := a.call("COMMAND", about, name)
 			want, err2 := b.call("COMMAND", about, name)

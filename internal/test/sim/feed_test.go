@@ -123,6 +123,26 @@ func TestFeedReadsDamagedRecordsAgain(t *testing.T) {
 	})
 }
 
+// A standby would take the listed version for the newest, and give up the intact record that it has.
+func TestFeedReportsNoDamageOfAReplacedRecord(t *testing.T) {
+	runFeed(t, func(x *feedWorld) {
+		x.disconnect()
+		x.do("set a 1")
+		first, second := x.replicasOf("a")
+		first.Disk.ReadFails, second.Disk.ReadFails = true, true
+		second.HoldOut = true
+		x.open()
+		x.follow(2000) // the scan has listed a, and waits for the second replica
+		x.do("set a 2")
+		second.Release()
+		x.follow(2000)
+		x.reach("a=2")
+		for _, s := range x.Segments {
+			x.expect(!slices.ContainsFunc(s.Records, func(r *Archived) bool { return r.Damaged }), "a segment has a damaged record")
+		}
+	}, func(c *step.Config) { c.AwayMillis, c.JournalBudget = 1000, 1 })
+}
+
 func TestFeedCarriesLibraries(t *testing.T) {
 	runFeed(t, func(x *feedWorld) {
 		stored := len(x.Segments)

@@ -1,10 +1,12 @@
 package campaign
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
@@ -223,7 +225,10 @@ func (cw *clientWorkload) writeKeys(s *Step, name string) {
 		case k.Class == counter:
 			in.Cmd, in.Value, in.N = command.IncrBy, nil, 1
 		}
-		cw.sendCall(&oracle.Call{Client: int(s.Roll>>16) % cw.p.Clients, Key: i, In: in})
+		// Two steps can have the same roll.
+		hasValue := func(c *oracle.Call) bool { return c.Key == i && bytes.Equal(c.In.Value, in.Value) }
+		repeats := in.Cmd == command.Set && slices.ContainsFunc(cw.calls.history.Calls, hasValue)
+		cw.sendCall(&oracle.Call{Client: int(s.Roll>>16) % cw.p.Clients, Key: i, In: in, Repeats: repeats})
 	}
 }
 

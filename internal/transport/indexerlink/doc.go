@@ -1,0 +1,17 @@
+// Package indexerlink connects a router with its indexer, the child process that answers FT.*.
+//
+// The link is one socket that the child inherits, so there is no file or port to protect. It carries the commands
+// of all clients at once. The router's end is a Parent, and the indexer's end is a Child.
+//
+// A frame has a kind (1 byte), the ID of a request (8 bytes), the length of its body (4 bytes), and the body:
+//
+//	router to indexer   request   a client's command
+//	                    fetch     the router has reserved memory for an offered reply
+//	                    cancel    the client has left; nothing more is expected for this request
+//	indexer to router   reply     the reply, as the client gets it
+//	                    offer     the size of a reply above InlineReply, which the indexer keeps until it is fetched
+//	                    status    a Status, which is also the sign of life
+//
+// The router always reads the link. A long reply waits in the indexer, so a client that does not read delays no
+// other. Both ends come from one installation, so the format has no version.
+package indexerlink

@@ -81,9 +81,12 @@ func budget[T integer](to *T, low, high, part, autoHigh int64) value {
 	parse := v.parse
 	v.parse = func(f *validator, flag, text string) {
 		if text == auto {
-			memory := memoryLimit()
-			if flag != "max-value" { // clients get the same limit wherever the servers run
-				memory = f.budgetMemory()
+			memory := f.budgetMemory()
+			switch flag { // clients get the same limits wherever the servers run
+			case "max-value":
+				memory = memoryLimit()
+			case "search-memory":
+				memory = f.processMemory()
 			}
 			text = size.Format(min(max(memory/part, low), autoHigh))
 		}

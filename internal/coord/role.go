@@ -44,6 +44,7 @@ type roleState struct {
 	claimed   bool
 	batchOpen bool         // the applier may send step.OpApply
 	request   *roleRequest // nil unless the applier awaits the reply to step.SetRole
+	compared  []step.Input // see applyLoss
 
 	nextEpoch uint64 // begins once seq is synced; 0 if there is none
 	layout    layoutProgress
@@ -287,7 +288,7 @@ func (c *Core) advanceRole() {
 func (c *Core) changesRole() bool {
 	s := &c.role
 	isDraining := c.base.Role == status.Demoted && s.final == 0
-	return s.request != nil || isDraining || len(c.hold.inputs) > 0
+	return s.request != nil || isDraining || len(c.hold.inputs) > 0 || len(s.compared) > 0
 }
 
 // adoptRole takes the role from the layout after an adoption (rule 2).

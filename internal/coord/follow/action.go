@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"encoding/binary"
 	"errors"
 	"math"
 
@@ -16,7 +17,7 @@ type Action struct {
 	N    int64 // the other database of a swap, or the first partition to clear
 	Key  []byte
 
-	// These are for step.ApplySet.
+	// These are for step.ApplySet, and all but Value for step.ApplyLost.
 	Type       kv.Type
 	Expiry     int64  // as in kv.Head, on the primary's expiry clock
 	WallOffset int64  // wall clock minus that clock
@@ -28,10 +29,37 @@ type Action struct {
 func (a *Action) Input() step.Input {
 	in := step.Input{Kind: step.InRequest, Op: step.OpApply, Apply: a.Kind, DB: a.DB, Key: a.Key}
 	in.N = a.N
-	if a.Kind == step.ApplySet {
+	switch a.Kind {
+	case step.ApplySet:
 		in.N, in.M, in.Value = a.computeWallExpiry(), int64(a.Type), a.Value
+	case step.ApplyLost:
+		in.Value, _ = binary.Append(nil, binary.LittleEndian, lostHead{a.Type, a.Expiry, a.WallOffset, a.Checksum})
 	}
 	return in
+}
+
+// lostHead is the value of a step.ApplyLost.
+type lostHead struct {
+	Type               kv.Type
+	Expiry, WallOffset int64
+	Checksum           uint64
+}
+
+// Recover returns the step.ApplySet that replaces a step.ApplyLost, if the standby's own record has the lost value.
+// That is so if the value reached the archive before the primary lost it, and a scan has listed its key again.
+func Recover(lost *step.Input, ownType kv.Type, ownValue []byte) (set step.Input, ok bool) {
+	var h lostHead
+	_, err := binary.Decode(lost.Value, binary.LittleEndian, &h)
+	a := Action{
+		Kind: step.ApplySet, DB: lost.DB, Key: lost.Key, Value: ownValue,
+		Type: h.Type, Expiry: h.Expiry, WallOffset: h.WallOffset, Checksum: h.Checksum,
+	}
+	if err != nil || h.Type != ownType || a.Validate() != nil {
+		return set, false
+	}
+	set = a.Input()
+	set.Conn, set.Tag = lost.Conn, lost.Tag
+	return set, true
 }
 
 // computeWallExpiry returns the key's own expiry on the wall clock, which is all that the two sites share.

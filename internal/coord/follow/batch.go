@@ -77,14 +77,14 @@ func ForRecord(to *changes.Cut, r *changes.Record) (a Action, needed bool) {
 		}
 		a.DB = to.Databases[r.DB].Visible
 	}
-	switch {
-	case !r.Head.LiveAt(to.Time):
+	if !r.Head.LiveAt(to.Time) {
 		a.Kind = step.ApplyDelete
-	case r.Damaged:
+		return a, true
+	}
+	a.Kind, a.Type, a.Checksum = step.ApplySet, r.Head.Type, r.Head.Checksum
+	a.Expiry, a.WallOffset = r.Head.Expiry, to.WallOffset
+	if r.Damaged {
 		a.Kind = step.ApplyLost
-	default:
-		a.Kind, a.Type, a.Checksum = step.ApplySet, r.Head.Type, r.Head.Checksum
-		a.Expiry, a.WallOffset = r.Head.Expiry, to.WallOffset
 	}
 	return a, true
 }

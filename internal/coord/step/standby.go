@@ -32,7 +32,7 @@ type ApplyKind uint8
 const (
 	ApplySet       ApplyKind = iota // DB, Key, and Args as for command.PutRecord
 	ApplyDelete                     // DB, Key
-	ApplyLost                       // like ApplyDelete, and records a loss: the archive has no intact copy
+	ApplyLost                       // DB, Key, and what follow.Recover reads: the primary had no intact copy
 	ApplyFlush                      // DB, which may be AllDatabases
 	ApplySwap                       // DB, N
 	ApplyClear                      // deletes the pages and anchors of ClearedPartitions partitions from N on

@@ -111,18 +111,20 @@ func encodeAction(a *follow.Action) []string {
 	db, n := strconv.Itoa(int(a.DB)), strconv.FormatInt(a.N, 10)
 	switch a.Kind {
 	case step.ApplySet:
-		return []string{
-			"DS", "APPLY", "SET", db, string(a.Key), strconv.Itoa(int(a.Type)),
-			strconv.FormatInt(a.Expiry, 10), strconv.FormatInt(a.WallOffset, 10), strconv.FormatUint(a.Checksum, 10),
-		}
+		return appendHead([]string{"DS", "APPLY", "SET", db, string(a.Key)}, a)
 	case step.ApplyDelete:
 		return []string{"DS", "APPLY", "DELETE", db, string(a.Key)}
 	case step.ApplyLost:
-		return []string{"DS", "APPLY", "LOST", db, string(a.Key)}
+		return appendHead([]string{"DS", "APPLY", "LOST", db, string(a.Key)}, a)
 	case step.ApplyFlush:
 		return []string{"DS", "APPLY", "FLUSH", db}
 	case step.ApplySwap:
 		return []string{"DS", "APPLY", "SWAP", db, n}
 	}
 	return []string{"DS", "APPLY", "CLEAR", n}
+}
+
+func appendHead(words []string, a *follow.Action) []string {
+	return append(words, strconv.Itoa(int(a.Type)), strconv.FormatInt(a.Expiry, 10), strconv.FormatInt(a.WallOffset, 10),
+		strconv.FormatUint(a.Checksum, 10))
 }

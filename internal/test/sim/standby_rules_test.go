@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/follow"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -23,6 +24,7 @@ var standbyChecks = []ruleCheck{
 	{"a restore point survives a power loss", withStandby(loseStandbyPower, neverSync), []planted.Bug{"BatchUnsynced"}},
 	{"a batch repeats swaps and flushes", withStandby(swapAndFlush), nil},
 	{"a queue that has expired on a standby can be renewed", withStandby(renewExpiredQueue), nil},
+	{"a standby keeps a value that the primary loses later", withStandby(loseArchivedValue), nil},
 	{"a standby evicts nothing", withStandby(exceedStandbyLimit), []planted.Bug{"StandbyEvicts"}},
 	{"a deposed applier changes nothing", withStandby(applyAfterClaim), nil},
 	{"a reload removes the old keys and pages", withStandby(reloadStandby), []planted.Bug{"ReloadKeepsPages"}},
@@ -41,6 +43,26 @@ var standbyChecks = []ruleCheck{
 func noCache(c *step.Config) { c.HotBytes = 0 }
 
 func (s *site) loseJournal() { must(s.adopt((*Router).Wipe)) }
+
+// loseArchivedValue makes a scan find two unreadable records, of which the standby has one.
+func loseArchivedValue(x *twoSites) {
+	x.primary.run("set had 1 px 3600000")
+	x.primary.run("set lacks 1")
+	x.catchUp()
+	x.primary.run("set lacks 2")
+	requests := x.planBatch()
+	for _, key := range []string{"had", "lacks"} {
+		record := x.point.Image[Name{Key: key}].Record
+		record.Damaged = true
+		loss, _ := follow.ForRecord(x.point.Cut, &record)
+		requests = slices.DeleteFunc(requests, func(in step.Input) bool { return string(in.Key) == key })
+		requests = slices.Insert(requests, 1, loss.Input())
+	}
+	x.mustApply(requests...)
+	x.expectReply("get had", "1")
+	x.expectSame("pexpiretime had")
+	x.expectReply("exists lacks", "0")
+}
 
 // beginTransfer applies the first half of a transaction that changes "2 0" to "1 1", and returns the rest.
 func (x *twoSites) beginTransfer() []step.Input {

@@ -14,6 +14,9 @@ import (
 //
 // The request table is never lowered, because collapsed hints leave writes on one disk. It shrinks only when a
 // server returns, so a transaction that does not fit beside it is refused, and does not wait.
+//
+// While the indexer runs, all that it may use is taken from the total. Its present use would be too little, because
+// a query can raise that faster than the budgets are returned.
 
 // recordCacheBytes returns the memory of the record cache and its filters, which never shrink.
 func recordCacheBytes(cfg *step.Config) int64 { return cfg.HotBytes + cfg.HotBytes/2 }
@@ -33,6 +36,16 @@ func totalBytes(cfg *step.Config) int64 {
 	return max(cfg.TotalBytes, guaranteedBytes(cfg)+largest)
 }
 
+// txnValueCopies is how often a value is in the memory of a transaction that replaces it and returns the old one.
+const txnValueCopies = 8
+
+// countTxnRoom returns the memory that transactions and the request table share. The indexer leaves them enough for
+// the largest value, so that an index makes no value unwritable.
+func countTxnRoom(cfg *step.Config, indexerBytes int64) int64 {
+	room := totalBytes(cfg) - guaranteedBytes(cfg)
+	return max(room-indexerBytes, min(room, txnValueCopies*cfg.MaxValue))
+}
+
 // shareMemory lowers each budget to what the others leave of the total, or raises it again.
 func (c *Core) shareMemory() {
 	cfg, w, e := &c.base.Config, &c.work, c.base.Effects
@@ -40,7 +53,8 @@ func (c *Core) shareMemory() {
 		w.Fetched.Share(int64(cfg.Trees.CacheBytes), c.base.Time.MonoMillis)
 		return
 	}
-	total, table, pageBudget := totalBytes(cfg), c.hints.Table.Bytes(), int64(cfg.Trees.CacheBytes)
+	total := totalBytes(cfg) - e.IndexerBytes
+	table, pageBudget := c.hints.Table.Bytes(), int64(cfg.Trees.CacheBytes)
 	values := w.Memory.Used + rounds.MediumCopies*w.Medium.Used + w.Fetched.RecentBytes() + c.feed.BacklogBytes()
 	values += w.Deliveries.Counts.Bytes
 	for i := range c.peers.Servers {
@@ -54,6 +68,8 @@ func (c *Core) shareMemory() {
 	w.Memory.Share(free)
 	w.ShareDeliveryBudget(free)
 	w.Medium.Share(free / rounds.MediumCopies)
-	w.TxnWithheld = cfg.TxnBytes - step.ShareOf(cfg.TxnBytes, 0, total-guaranteedBytes(cfg)-table)
+	txnRoom := countTxnRoom(cfg, e.IndexerBytes)
+	w.TxnCeded = cfg.TxnBytes - step.ShareOf(cfg.TxnBytes, 0, txnRoom)
+	w.TxnWithheld = cfg.TxnBytes - step.ShareOf(cfg.TxnBytes, 0, txnRoom-table)
 	e.FreeBytes = free
 }

@@ -3,6 +3,7 @@ package coord
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -80,5 +81,45 @@ func TestTransactionBesideRequestTable(t *testing.T) {
 		r.step(step.Input{Kind: step.InRequest, Op: step.OpExec, Conn: 99, Statements: []step.Statement{p}})
 		require.Equal(t, len(r.e.Replies), 1)
 		require.Equal(t, r.e.Replies[0].Fault, want)
+	}
+}
+
+// TestIndexerTakesFromTotal checks that the budgets shrink only while an indexer runs.
+func TestIndexerTakesFromTotal(t *testing.T) {
+	const total, pageBudget = 1 << 30, 64 << 20
+	r := newRig(t, wire.DurabilityAlways)
+	cfg := &r.core.base.Config
+	cfg.TotalBytes, cfg.Trees.CacheBytes = total, pageBudget
+	r.step()
+	free := r.e.FreeBytes
+	for _, c := range []struct{ indexer, pageBytes int64 }{{total / 4, pageBudget}, {total, pageBudget / 4}, {0, pageBudget}} {
+		r.e.IndexerBytes = c.indexer
+		r.step()
+		require.Equal(t, r.e.FreeBytes, free-c.indexer)
+		require.Equal(t, int64(r.core.pages.Cache.CacheBytes), c.pageBytes)
+	}
+}
+
+// TestTransactionBesideIndexer runs a transaction with a reply of 1 MiB, while the indexer has the whole total.
+// It fits if that is a value of the permitted size. Otherwise its error is final, and names the setting.
+func TestTransactionBesideIndexer(t *testing.T) {
+	value := make([]byte, 1<<20)
+	long := &command.Command{Run: func(*command.Record, *command.Args, *command.Env) command.Reply {
+		return command.Reply{Kind: command.Bulk, Bytes: value}
+	}}
+	p := step.Statement{Cmd: long, Keys: [][]byte{[]byte("k")}, DBs: []kv.DB{0}, Args: []command.Args{{}}}
+	for maxValue, wantRefusal := range map[int64]bool{1 << 20: false, 64 << 10: true} {
+		r := newRig(t, wire.DurabilityAlways)
+		cfg := &r.core.base.Config
+		cfg.TotalBytes, cfg.TxnBytes, cfg.MaxValue = 1<<30, 4<<20, maxValue
+		r.e.IndexerBytes = cfg.TotalBytes
+		r.step()
+		r.step(step.Input{Kind: step.InRequest, Op: step.OpExec, Conn: 99, Statements: []step.Statement{p}})
+		for i := 0; i < 3 && len(r.e.Replies) == 0; i++ {
+			r.step(r.responses()...)
+		}
+		require.Equal(t, len(r.e.Replies), 1)
+		require.Equal(t, r.e.Replies[0].Fault, fault.OK)
+		require.Equal(t, strings.Contains(r.e.Replies[0].Text, "--search-memory"), wantRefusal)
 	}
 }

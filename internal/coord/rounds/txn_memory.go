@@ -172,7 +172,12 @@ func (t *Txn) dropValue(o *Op) {
 // reportOverBudget emits the event for a transaction that exceeds the whole budget, and returns its error.
 func (c *Txns) reportOverBudget() string {
 	c.Event(step.Event{Kind: step.EventTxnRefused})
-	return fmt.Sprintf("ERR the command, script or transaction needs more than %d bytes of memory (--transaction-budget); nothing was done", c.Config.TxnBytes)
+	setting := "--transaction-budget"
+	if c.Work.TxnCeded > 0 {
+		setting += ", lowered for --search-memory"
+	}
+	return fmt.Sprintf("ERR the command, script or transaction needs more than %d bytes of memory (%s); nothing was done",
+		c.Config.TxnBytes-c.Work.TxnCeded, setting)
 }
 
 // budgetPerWrite is how much of the budget a transaction above Config.TxnWrites needs for each changed key.
@@ -210,11 +215,11 @@ func (c *Txns) ensureMemory(t *Txn, extra int64) {
 	switch waits := c.mustAwaitLargeMemory(t, bytes) || c.mustQueueAsBulk(t); {
 	case !waits && bytes <= m.limit/smallShare && c.tryCharge(t, bytes):
 	case !waits && !t.inLongRun() && bytes <= m.limit/modestShare && c.tryChargeUngranted(t, bytes): // so it needs no long run
-	case bytes > m.limit:
+	case bytes > m.limit-c.Work.TxnCeded:
 		t.reclaimGuesses()
 		t.refuse(c.reportOverBudget())
 	default:
-		wanted := min(m.limit, bytes+bytes/16) // so that it need not ask for each command
+		wanted := min(m.limit-c.Work.TxnCeded, bytes+bytes/16) // so that it need not ask for each command
 		if waits {
 			wanted = max(wanted, min(minLargeGrant, m.limit/modestShare))
 			m.wanted = wanted // so that the long run waits before it reads any page

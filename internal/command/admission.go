@@ -138,7 +138,8 @@ func (r *Rules) checkCluster(row *spec.Row, argv [][]byte) string {
 // checkLengths returns the error for a key or value that is too long, or "".
 func (r *Rules) checkLengths(row *spec.Row, argv [][]byte) string {
 	shortest := min(r.MaxKey, r.MaxValue)
-	if shortest == 0 || !slices.ContainsFunc(argv, func(a []byte) bool { return len(a) > shortest }) || row.Is(spec.Polling) {
+	isExempt := row.Is(spec.Polling) && !row.HasKeys()
+	if shortest == 0 || isExempt || !slices.ContainsFunc(argv, func(a []byte) bool { return len(a) > shortest }) {
 		return ""
 	}
 	isKey := make([]bool, len(argv))

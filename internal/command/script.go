@@ -46,6 +46,8 @@ type Store interface {
 	Empty(db kv.DB)
 	// NoteMessage records that a message will be sent with the reply, which must therefore keep its order.
 	NoteMessage()
+	// SealChanges places the next cut of the client's DS CHANGES at this moment, before the run's own writes.
+	SealChanges()
 	// Databases returns the number of databases.
 	Databases() int
 	// Micros returns the wall-clock time in Unix microseconds. Each result exceeds all earlier ones.

@@ -221,6 +221,9 @@ func (c *rebalancer) applyMove(s *peers.Server) {
 			return
 		}
 		c.hints.DropReplica(s, m.Partition, stay)
+		if s.Phase == peers.SessionReady && c.queries.History.Suspect.Any(m.Partition) {
+			c.work.ChangeLogs.BreakDocuments()
+		}
 	}
 	c.base.Layout.Apply(m)
 	c.scrubber.CopiesChanged(m.Partition)

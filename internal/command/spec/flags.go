@@ -36,7 +36,7 @@ const (
 	NoData       // neither reads nor changes any state
 	OwnRequest   // cannot be part of an atomic step, so scripts cannot call it, although Redis' can
 	ReadsAllKeys // returns the values of any keys, without naming them
-	Polling      // is sent continuously by an archiver, and stores no value
+	Polling      // is sent continuously by an archiver or indexer, and stores no value
 	NeedsAllKeys // affects every key, so the user must be allowed to read and write all
 )
 

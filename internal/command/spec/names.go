@@ -55,7 +55,16 @@ func (a ModuleAccess) HidesGroup(group string) bool {
 
 // Hides reports whether a command is hidden. row may be nil.
 func (a ModuleAccess) Hides(row *Row) bool {
-	return row != nil && (a.HidesGroup(row.Group) || a&StreamsNeedLevel != 0 && row.isLateStreamCommand())
+	if row == nil {
+		return false
+	}
+	return a.HidesGroup(row.Group) || a&StreamsNeedLevel != 0 && row.isLateStreamCommand() ||
+		a&BloomNeedsLevel != 0 && row.servesIndexer()
+}
+
+// servesIndexer reports whether the command is one with which the indexer follows the documents.
+func (r *Row) servesIndexer() bool {
+	return r.Name == "ds|changes" || r.Name == "ds|document" || r.Name == "ds|heads" || r.Name == "ds|seal"
 }
 
 // VisibleArgs returns the syntax of a command, without the options that are hidden.

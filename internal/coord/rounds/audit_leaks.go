@@ -34,7 +34,7 @@ func (c *Work) AuditLeaks() error {
 		{"lists of stream readers", len(c.Waiters.readers.lists)},
 		{"receivers of jobs", len(c.Deliveries.receivers)},
 		{"bytes of jobs in delivery", int(c.Deliveries.Counts.Bytes)},
-		{"change logs of listings", len(c.ChangeLogs.logs)},
+		{"change logs", c.ChangeLogs.count()},
 		{"builds of filters", c.Filter.building - len(c.Filter.due)},
 		{"bytes of unsent replies", int(c.Memory.Handed)},
 		{"bytes of dropped recent values in the fetch cache", c.Fetched.recent.countLeakedBytes()},

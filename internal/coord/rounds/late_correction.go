@@ -141,6 +141,7 @@ func (c *writer) writeBack(o *Op, stale reqtable.Copies) {
 		c.Hints.Partitions.Invalidate(o.Partition())
 		c.Hints.Partitions.CompareSoon()
 	}
+	c.logSurfacing(o)
 	o.Head, o.New = o.Found, false
 	o.Acked, o.Synced = o.Responses.Holders(o.Found)
 	o.Acked &^= stale

@@ -41,6 +41,8 @@ func (t *Txn) uses(match func(kv.DB) bool) bool {
 // OnSwap is called when two stored databases exchange their numbers for clients, and no request for them is
 // in progress. It aborts the transactions that watch their keys, and moves their waiters to the other one.
 func (c *Work) OnSwap(a, b kv.DB) {
+	c.ChangeLogs.breakDatabase(a)
+	c.ChangeLogs.breakDatabase(b)
 	for _, by := range c.Watches.clients { //lint:order watchers are updated independently
 		by.touched = by.touched || slices.ContainsFunc(by.keys, func(k *watched) bool { return k.db == a || k.db == b })
 	}

@@ -24,7 +24,8 @@ func unknownCommandText(argv [][]byte, modules spec.ModuleAccess) string {
 		return text
 	}
 	remedy := modules.Remedy(argv)
-	if remedy == "" && lookup(argv[0]) != nil && lookup(argv...) == nil { // a renamed command has both
+	row := spec.Lookup(argv)
+	if remedy == "" && lookup(argv[0]) != nil && (row == nil || modules.Hides(row)) { // a renamed command has both
 		return "ERR unknown subcommand '" + spec.Clip(argv[1], maxEchoedBytes) + "'. Try " + strings.ToUpper(string(argv[0])) + " HELP."
 	}
 	var t strings.Builder

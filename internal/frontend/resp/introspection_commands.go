@@ -113,6 +113,9 @@ func subcommandHelp(c *call) {
 	name := strings.ToUpper(parent)
 	lines := []string{name + " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"}
 	for _, sub := range named(parent).subcommands {
+		if c.client.visible(sub) == nil {
+			continue
+		}
 		_, word, _ := strings.Cut(sub.name, "|")
 		lines = append(lines, strings.ToUpper(word), "    "+sub.Summary)
 	}

@@ -36,7 +36,11 @@ func (w *requestWriter) addInput(in step.Input) {
 func (w *requestWriter) tag(part int) uint64 { return w.seq<<partBits | uint64(part) }
 
 // listRange requests the first keys of a range.
-func (w *requestWriter) listRange(r *command.KeyRange) { w.add(0, step.OpListRange, nil).SetRange(r) }
+func (w *requestWriter) listRange(r *command.KeyRange) *step.Input {
+	in := w.add(0, step.OpListRange, nil)
+	in.SetRange(r)
+	return in
+}
 
 // takeBatch returns the batch and drops the reference to it.
 func (w *requestWriter) takeBatch() []step.Input {

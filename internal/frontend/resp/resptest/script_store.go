@@ -33,6 +33,8 @@ func (s scriptStore) Micros() int64 { return s.c.Now() * 1000 }
 
 func (s scriptStore) NoteMessage() {}
 
+func (s scriptStore) SealChanges() {}
+
 func (s scriptStore) Work(int) {}
 
 func (s scriptStore) Hold(int64) bool { return true }

@@ -100,8 +100,11 @@ func (p *Program) Pid() int { return p.cmd.Process.Pid }
 
 // Memory returns the virtual size, resident size and file-backed (reclaimable) resident size of the
 // process, in bytes.
-func (p *Program) Memory() (size, resident, shared int, err error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.Pid()))
+func (p *Program) Memory() (size, resident, shared int, err error) { return ReadMemory(p.Pid()) }
+
+// ReadMemory is like Program.Memory, for any process.
+func ReadMemory(pid int) (size, resident, shared int, err error) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
 	if err == nil {
 		_, err = fmt.Sscan(string(text), &size, &resident, &shared)
 	}

@@ -145,6 +145,7 @@ bench: # Benchmarks the store beside Redis; ARGS go to "bench shapes", such as A
 	go run ./internal/test/bench shapes $(ARGS)
 ifndef ARGS
 	go run ./internal/test/bench neighbours
+	go run ./internal/test/bench search
 	go run ./internal/test/bench -parties store -rows '*/100/*'
 	go test -run '^$$' -bench . -benchmem ./internal/...
 endif

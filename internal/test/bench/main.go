@@ -108,6 +108,8 @@ Without a command, bench compares the throughput of the store and Redis. Data is
             the bucket, an outage of the bucket, a failover, and a restore into a new store
   standby   lag and read latency of a standby with -keys strings and 10 times as many jobs under load, a
             switchover, which must lose nothing, a forced promotion, and a restore of the same archive
+  search    a tag query and a vector search beside a client's scan, an index's memory, the pause after a
+            failover or a restart, and the CPU time of a write with and without an index
   dump      latency of saturating writers during a backup of -keys strings, which must be consistent
   losses    acknowledged writes and jobs that the store and Redis with Sentinel lose in the same kills
   compare   differences between two -json files`
@@ -144,6 +146,8 @@ func run(ctx context.Context, args []string) error {
 		return measure(ctx, archiveFlags, args[1:], measureArchive)
 	case command == "standby":
 		return measure(ctx, standbyFlags, args[1:], measureStandby)
+	case command == "search":
+		return measure(ctx, searchFlags, args[1:], measureSearch)
 	case command == "losses":
 		return measure(ctx, lossFlags, args[1:], measureLosses)
 	case command == "dump":

@@ -185,3 +185,8 @@ func TestStandby(t *testing.T) {
 	args := strings.Fields("standby -directory -keys 200 -seconds 0.2 -rate 100 -connections 2")
 	require.NoError(t, run(t.Context(), append(args, "-router", b.Router, "-server", b.Server)))
 }
+
+// TestSearch is a smoke test. The benchmark fails if a search or a scan finds the wrong documents.
+func TestSearch(t *testing.T) {
+	runBench(t, "search -vectors 20 -seconds 0.1 -connections 2")
+}

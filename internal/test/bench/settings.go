@@ -31,12 +31,13 @@ type settings struct {
 	seconds     float64
 	connections int
 	keys        int
+	vectors     int
 	skew        float64       // Zipf exponent; 0 is uniform
 	rate        float64       // requests per second; 0 is closed-loop
 	value       int           // bytes, for benchmarks without rows
 	away        bool          // one server of the store is killed before the keys are written
 	depth       int           // commands per pipeline, for the fault benchmarks
-	limit       string        // memory limit of the router's container
+	limit       string        // memory limit of the router's container, or of its indexer
 	outage      time.Duration // of the archive's bucket
 	directory   bool          // it replaces that bucket
 	trio        bool          // each site has three routers

@@ -75,6 +75,15 @@ func Container(name string, b testbed.Binaries) Kind {
 // Clients returns the addresses of a store's routers, separated by commas.
 func (p *Target) Clients() string { return p.store.Clients() }
 
+// FindLeader waits until the three routers of a store are in sync, and returns the name of the leader's process.
+func (p *Target) FindLeader(ctx context.Context) (string, error) {
+	leader, err := p.awaitRouters(ctx)
+	if err != nil {
+		return "", err
+	}
+	return leader.Name, nil
+}
+
 func storeOf(name string, c testbed.Config) Kind {
 	return Kind{Name: name, start: func(ctx context.Context, p *Target) (err error) {
 		if c.Dir, c.Servers, c.Proxied = p.folder, testbed.Replicas, p.Proxied; p.Deployed {

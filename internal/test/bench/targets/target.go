@@ -98,6 +98,12 @@ func (p *Target) Names(prefix string) (list []string) {
 // Kill sends SIGKILL to one process.
 func (p *Target) Kill(name string) { p.processes[name].Kill() }
 
+// Terminate stops one process gracefully.
+func (p *Target) Terminate(name string) error { return p.processes[name].Stop() }
+
+// Children returns the IDs of the processes that one process has started.
+func (p *Target) Children(name string) []int { return p.processes[name].Children() }
+
 // Remove kills a process permanently. It does nothing if the target has no such process.
 func (p *Target) Remove(name string) {
 	if p.processes[name] != nil {

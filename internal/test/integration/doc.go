@@ -71,6 +71,9 @@
 // standby_test.go has two or three sites on one archive: switchovers with kills at each step, forced promotions, a lost
 // bucket and a deleted segment.
 //
+// search_linux_test.go checks that a search returns the state of one moment: against a model, under transfers and
+// kills, with a password, TLS and --cluster, and on a standby. -full makes it ten times as large, and adds layouts.
+//
 // The simulator covers power loss, failing syncs and clock skew.
 //
 //test:processes

@@ -1,6 +1,7 @@
 package indexerlink
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -17,13 +18,20 @@ var ErrClosed = errors.New("the indexer has ended")
 
 // Parent is the router's end of the link.
 type Parent struct {
-	frames *framer
-	closed chan struct{}
-	mu     struct {
+	frames   *framer
+	outgoing chan frame // Serve writes them, so that nobody else blocks on an indexer that does not read
+	closed   chan struct{}
+	mu       struct {
 		sync.Mutex
 		lastID    uint64
 		exchanges map[uint64]*exchange
 	}
+}
+
+type frame struct {
+	kind kind
+	id   uint64
+	body []byte
 }
 
 // exchange is a request in progress.
@@ -35,7 +43,7 @@ type exchange struct {
 
 // NewParent returns the router's end of the link over conn.
 func NewParent(conn net.Conn) *Parent {
-	p := &Parent{frames: newFramer(conn), closed: make(chan struct{})}
+	p := &Parent{frames: newFramer(conn), outgoing: make(chan frame), closed: make(chan struct{})}
 	p.mu.exchanges = map[uint64]*exchange{}
 	return p
 }
@@ -44,6 +52,7 @@ func NewParent(conn net.Conn) *Parent {
 func (p *Parent) Serve(report func(Status)) error {
 	defer close(p.closed)
 	defer p.Close()
+	go p.writeFrames()
 	for {
 		h, err := p.frames.readHeader()
 		if err != nil {
@@ -62,6 +71,29 @@ func (p *Parent) Serve(report func(Status)) error {
 
 // Close closes the link, which ends Serve.
 func (p *Parent) Close() error { return p.frames.conn.Close() }
+
+func (p *Parent) writeFrames() {
+	for {
+		select {
+		case f := <-p.outgoing:
+			_ = p.frames.write(f.kind, f.id, f.body) // then reading fails too
+		case <-p.closed:
+			return
+		}
+	}
+}
+
+// send returns when the frame is next to be written.
+func (p *Parent) send(ctx context.Context, f frame) error {
+	select {
+	case p.outgoing <- f:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-p.closed:
+		return ErrClosed
+	}
+}
 
 func (p *Parent) readStatus(h header, report func(Status)) error {
 	body, err := p.frames.readBody(h, maxStatusBytes)
@@ -87,7 +119,7 @@ func (p *Parent) readAnswer(h header) error {
 	switch {
 	case err != nil:
 		return err
-	case h.kind == kindReply && len(x.replied) == 0:
+	case h.kind == kindReply && len(x.replied) == 0 && bytes.HasSuffix(body, []byte("\r\n")):
 		x.replied <- body
 	case h.kind == kindOffer && len(x.offered) == 0 && len(body) == 8:
 		x.offered <- int(binary.LittleEndian.Uint64(body))
@@ -113,12 +145,12 @@ func (p *Parent) Ask(ctx context.Context, request []byte, reserve func(size int)
 	x := &exchange{limit: InlineReply, offered: make(chan int, 1), replied: make(chan []byte, 1)}
 	id := p.addExchange(x)
 	defer p.removeExchange(id)
-	if p.frames.write(kindRequest, id, request) != nil {
-		return nil, ErrClosed
+	if err := p.send(ctx, frame{kindRequest, id, request}); err != nil {
+		return nil, err
 	}
 	reply, err := p.awaitReply(ctx, id, x, reserve)
 	if err != nil {
-		_ = p.frames.write(kindCancel, id, nil) // Serve reports a failure of the link
+		go func() { _ = p.send(context.Background(), frame{kind: kindCancel, id: id}) }()
 	}
 	return reply, err
 }
@@ -135,7 +167,7 @@ func (p *Parent) awaitReply(ctx context.Context, id uint64, x *exchange, reserve
 			p.mu.Lock()
 			x.limit = size
 			p.mu.Unlock()
-			_ = p.frames.write(kindFetch, id, nil)
+			_ = p.send(ctx, frame{kind: kindFetch, id: id}) // the other cases have its errors
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		case <-p.closed:

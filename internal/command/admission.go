@@ -73,7 +73,7 @@ func (r *Rules) Admit(row *spec.Row, argv [][]byte) Refusal {
 	case r.Unauthenticated && !row.Is(spec.NoAuth):
 		return Refusal{Reason: NeedsAuth}
 	case r.InScript && row.Is(spec.NoScript|spec.OwnRequest):
-		return Refusal{Reason: NotInScripts}
+		return refuseInScript(row)
 	}
 	if r.User != nil {
 		if denied, object := r.User.Check(row, argv); denied != acl.Allowed {
@@ -109,6 +109,16 @@ func (r *Rules) Admit(row *spec.Row, argv [][]byte) Refusal {
 		}
 	}
 	return Refusal{}
+}
+
+// SearchOutsideAdvice ends the error for FT.* in a transaction or a script, whose own writes no index has yet.
+const SearchOutsideAdvice = ": send search commands on their own, or in a pipeline without MULTI"
+
+func refuseInScript(row *spec.Row) Refusal {
+	if row.Group == spec.SearchGroup {
+		return Refusal{Reason: NotInScripts, Text: "ERR This Redis command is not allowed from script" + SearchOutsideAdvice}
+	}
+	return Refusal{Reason: NotInScripts}
 }
 
 // ClaimSlots reports whether a command's keys, or its shard channels, are in the slot of all earlier ones.

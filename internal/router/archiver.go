@@ -1,15 +1,11 @@
 package router
 
 import (
-	"bufio"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -21,7 +17,6 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/respserver"
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
-	"github.com/distributedstorage/ds/internal/sys/lograte"
 )
 
 const (
@@ -121,25 +116,5 @@ func (a *archiver) run(ctx context.Context, port *respserver.Server) error {
 	defer a.runsSince.Store(0)
 	// If memory runs out, Linux should kill the archiver rather than the router.
 	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", cmd.Process.Pid), []byte("1000"), 0)
-	last := a.logOutput(output)
-	err = cmd.Wait()
-	if cause, ok := strings.CutPrefix(last, "dsctl: "); ok && cmd.ProcessState.ExitCode() > 0 {
-		return errors.New(cause)
-	}
-	return err
-}
-
-// linePrefix tells the kinds of lines apart, so that a frequent one does not suppress the others.
-var linePrefix = regexp.MustCompile(`[a-z][a-z: ]{0,30}`)
-
-// logOutput logs each line until the output ends, and returns the last one.
-func (a *archiver) logOutput(output io.Reader) (last string) {
-	for lines := bufio.NewReaderSize(output, maxChildOutput); ; {
-		line, _, err := lines.ReadLine()
-		if err != nil {
-			return last
-		}
-		last = string(line)
-		a.log.Info("the archiver reports", zap.String("text", last), lograte.Cause("archiver: "+linePrefix.FindString(last)))
-	}
+	return awaitChild(cmd, output, a.log, "archiver")
 }

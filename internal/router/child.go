@@ -1,6 +1,7 @@
 package router
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -9,12 +10,16 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime/debug"
 	"strings"
 	"sync"
 	"time"
 
+	"go.uber.org/zap"
+
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
+	"github.com/distributedstorage/ds/internal/sys/lograte"
 	"github.com/distributedstorage/ds/internal/transport/endpoint"
 )
 
@@ -71,6 +76,27 @@ func runWithOutput(cmd *exec.Cmd, to io.Writer) error {
 	_, copyErr := io.Copy(to, output)
 	_ = output.Close() // this ends a child that is still writing
 	return cmp.Or(copyErr, cmd.Wait())
+}
+
+// linePrefix tells the kinds of lines apart, so that a frequent one does not suppress the others.
+var linePrefix = regexp.MustCompile(`[a-z][a-z: ]{0,30}`)
+
+// awaitChild logs each line of a started child's output, and returns the cause of its exit.
+func awaitChild(cmd *exec.Cmd, output io.Reader, log *zap.Logger, name string) error {
+	var last string
+	for lines := bufio.NewReaderSize(output, maxChildOutput); ; {
+		line, _, err := lines.ReadLine()
+		if err != nil {
+			break
+		}
+		last = string(line)
+		log.Info("the "+name+" reports", zap.String("text", last), lograte.Cause(name+": "+linePrefix.FindString(last)))
+	}
+	err := cmd.Wait()
+	if cause, ok := strings.CutPrefix(last, "dsctl: "); ok && cmd.ProcessState.ExitCode() > 0 {
+		return errors.New(cause)
+	}
+	return err
 }
 
 // findDsctl returns the path of dsctl: this program, a file beside it, or one in PATH.

@@ -23,6 +23,8 @@ const sitesChanges = `From level 3 on:
     other commands, such as SET IFEQ and DELEX for locks.
   - JSON.DEL of a document's last member deletes the key.
   - Bloom filters (BF.*), XADD IDMP and XNACK are available.
+  - Search (FT.*) is available, and MODULE LIST names it. Libraries that look
+    for it may then create indexes.
   - SETBIT, SETRANGE and APPEND extend a string up to 512 MiB, unless
     --max-value is set.
   - Function libraries may load with Valkey's "server", and the keyspace

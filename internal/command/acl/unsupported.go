@@ -11,7 +11,7 @@ import (
 // rule may name them and those in spec.Missing, so that the ACL files of those servers load. Any other
 // unknown name is an error: a misspelled "-flushal" must not leave FLUSHALL allowed.
 var unsupportedNames = strings.Fields(`
-	@array @cms @cuckoo @graph @search @tdigest @timeseries @topk @vectorset
+	@array @cms @cuckoo @graph @tdigest @timeseries @topk @vectorset
 	client|import-source clusterscan commandlog hotkeys sentinel sflush trimslots
 	backup blmovem himport increx lmovem sdiffcard sunioncard
 	cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations cluster|migrateslots cluster|migration

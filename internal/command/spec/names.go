@@ -29,7 +29,13 @@ const (
 	JSONNeedsLevel   ModuleAccess = 2 // the store's format level has no documents
 	BloomNeedsLevel  ModuleAccess = 4 // the store's format level has no Bloom filters
 	StreamsNeedLevel ModuleAccess = 8 // the store's format level has no idempotent producers, and no XNACK
+
+	SearchNeedsLevel ModuleAccess = 16 // the store's format level has no search
+	SearchAbsent     ModuleAccess = 32 // the process can't run an indexer
 )
+
+// SearchGroup is the group of FT.*.
+const SearchGroup = "search"
 
 // Lookup is like the function Lookup, for a command from a client or a script. It replaces a new name in argv
 // with the original, so that no log shows it.
@@ -50,7 +56,15 @@ func (n Names) Lookup(argv [][]byte) *Row {
 
 // HidesGroup reports whether a group of commands is hidden, and with it the ACL category of the same name.
 func (a ModuleAccess) HidesGroup(group string) bool {
-	return a&(JSONTurnedOff|JSONNeedsLevel) != 0 && group == "json" || a&BloomNeedsLevel != 0 && group == "bloom"
+	switch group {
+	case "json":
+		return a&(JSONTurnedOff|JSONNeedsLevel) != 0
+	case "bloom":
+		return a&BloomNeedsLevel != 0
+	case SearchGroup:
+		return a&(SearchNeedsLevel|SearchAbsent) != 0
+	}
+	return false
 }
 
 // Hides reports whether a command is hidden. row may be nil.
@@ -59,7 +73,7 @@ func (a ModuleAccess) Hides(row *Row) bool {
 		return false
 	}
 	return a.HidesGroup(row.Group) || a&StreamsNeedLevel != 0 && row.isLateStreamCommand() ||
-		a&BloomNeedsLevel != 0 && row.servesIndexer()
+		a&SearchNeedsLevel != 0 && row.servesIndexer()
 }
 
 // servesIndexer reports whether the command is one with which the indexer follows the documents.
@@ -80,12 +94,19 @@ func (r *Row) isLateStreamCommand() bool {
 	return r.Name == "xcfgset" || r.Name == "xidmprecord" || r.Name == "xnack"
 }
 
-// Remedy returns the text that ends the error for an unknown command, or "" unless argv names a hidden one.
+// Remedy returns the text that ends the error for an unknown command. It is "" unless argv names a hidden one, or
+// one that search lacks.
 func (a ModuleAccess) Remedy(argv [][]byte) string {
 	row := Lookup(argv[:1])
 	switch {
+	case row == nil && strings.EqualFold(Clip(argv[0], len("ft.")), "ft.") && !a.HidesGroup(SearchGroup):
+		return "(search has only FT.CREATE, FT.SEARCH, FT.INFO, FT.DROPINDEX and FT._LIST)"
 	case !a.Hides(row):
 		return ""
+	case row.Group == SearchGroup && a&SearchAbsent != 0:
+		return "(an embedded store has no search)"
+	case row.Group == SearchGroup:
+		return "(this store has an older format without search: dsctl upgrade-format raises it)"
 	case row.isLateStreamCommand():
 		return "(this store has an older format without this command: dsctl upgrade-format raises it)"
 	case row.Group == "bloom":

@@ -113,7 +113,7 @@ func missingSection(failing namesByNote) string {
 	for _, reason := range failing.sortedNotes() {
 		text += "| " + strings.Join(failing[reason], ", ") + " | " + strings.TrimSuffix(reason, ".") + " |\n"
 	}
-	return text + "\nThe commands of modules other than JSON and Bloom filters, such as `FT.SEARCH`, are unknown commands.\n" +
+	return text + "\nThe commands of modules other than JSON, Bloom filters and search, such as `TS.ADD`, are unknown commands.\n" +
 		"So are the additions of later versions that this page does not list.\n"
 }
 

@@ -23,6 +23,7 @@ type handlers struct {
 	pause       pauseHandler
 	pubsub      pubsubHandler
 	scripts     scriptHandler
+	search      searchHandler
 	server      serverHandler
 	slowLog     slowLogHandler
 	sync        syncHandler
@@ -53,6 +54,7 @@ func (h *handlers) init(host Host, c *call, messages *messageWriter, checks chec
 	h.pause = pauseHandler{host: host, checks: checks}
 	h.pubsub = pubsubHandler{host: host, messages: messages}
 	h.scripts = scriptHandler{host: host, handlers: h, client: client, stats: c.stats, auth: &h.auth, monitor: &h.monitor, tracking: &h.tracking}
+	h.search = searchHandler{host: host}
 	h.server = serverHandler{host: host, client: client, cluster: &h.cluster}
 	h.slowLog = slowLogHandler{host: host}
 	h.sync = syncHandler{host: host}
@@ -98,6 +100,7 @@ var (
 	pauseFamily       = family[pauseHandler](func(h *handlers) *pauseHandler { return &h.pause })
 	pubsubFamily      = family[pubsubHandler](func(h *handlers) *pubsubHandler { return &h.pubsub })
 	scriptFamily      = family[scriptHandler](func(h *handlers) *scriptHandler { return &h.scripts })
+	searchFamily      = family[searchHandler](func(h *handlers) *searchHandler { return &h.search })
 	serverFamily      = family[serverHandler](func(h *handlers) *serverHandler { return &h.server })
 	slowLogFamily     = family[slowLogHandler](func(h *handlers) *slowLogHandler { return &h.slowLog })
 	syncFamily        = family[syncHandler](func(h *handlers) *syncHandler { return &h.sync })

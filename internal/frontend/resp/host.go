@@ -28,6 +28,7 @@ type Host interface {
 	RouterHost
 	SaveHost
 	ScriptHost
+	SearchHost
 	ShutdownHost
 	SlowLogHost
 	StandbyHost

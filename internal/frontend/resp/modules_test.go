@@ -8,10 +8,11 @@ import (
 )
 
 const (
-	jsonModuleFields  = "$4 name $6 ReJSON $3 ver :80200 $4 path $0  $4 args *0"
-	bloomModuleFields = "$4 name $2 bf $3 ver :80200 $4 path $0  $4 args *0"
-	modulesInRESP2    = "*2 *8 " + jsonModuleFields + " *8 " + bloomModuleFields
-	modulesInRESP3    = "*2 %4 " + jsonModuleFields + " %4 " + bloomModuleFields
+	jsonModuleFields   = "$4 name $6 ReJSON $3 ver :80200 $4 path $0  $4 args *0"
+	bloomModuleFields  = "$4 name $2 bf $3 ver :80200 $4 path $0  $4 args *0"
+	searchModuleFields = "$4 name $6 search $3 ver :21000 $4 path $0  $4 args *0"
+	modulesInRESP2     = "*3 *8 " + jsonModuleFields + " *8 " + bloomModuleFields + " *8 " + searchModuleFields
+	modulesInRESP3     = "*3 %4 " + jsonModuleFields + " %4 " + bloomModuleFields + " %4 " + searchModuleFields
 )
 
 // Dapr sends JSON.GET without arguments, and uses JSON unless the error starts with "ERR unknown command".
@@ -36,7 +37,7 @@ func TestHiddenJSONIsUnknown(t *testing.T) {
 			{"COMMAND INFO json.get", "*1 $-1"},
 			{"COMMAND DOCS json.get", "*0"},
 			{"COMMAND GETKEYS json.get k", "-ERR Invalid command specified"},
-			{"MODULE LIST", "*1 *8 " + bloomModuleFields},
+			{"MODULE LIST", "*2 *8 " + bloomModuleFields + " *8 " + searchModuleFields},
 		})
 		r.host.modules = spec.AllVisible
 		runExchanges(t, r, []exchange{
@@ -113,7 +114,7 @@ func TestBloomFiltersAreUnknownBelowTheirLevel(t *testing.T) {
 		{`EVAL "return redis.pcall('BF.CARD', KEYS[1])" 1 k`, "-ERR Unknown Redis command called from script " + remedy},
 		{"COMMAND INFO bf.add", "*1 $-1"},
 		{"ACL CAT bloom", "-ERR Unknown category 'bloom'"},
-		{"MODULE LIST", "*1 *8 " + jsonModuleFields},
+		{"MODULE LIST", "*2 *8 " + jsonModuleFields + " *8 " + searchModuleFields},
 	})
 	for line, name := range map[string]string{
 		"COMMAND": "bf.add", "COMMAND DOCS": "bf.add", "COMMAND LIST FILTERBY MODULE bf": "bf.add", "ACL CAT": "bloom",

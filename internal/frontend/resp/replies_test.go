@@ -443,7 +443,7 @@ func TestServerReplies(t *testing.T) {
 		{"EXEC x", "-EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command"},
 		{"MODULE LOAD x", "-ERR MODULE LOAD is not supported: the store can't load modules"},
 		{`EVAL "return redis.pcall('module', 'load')" 0`, "-ERR MODULE LOAD is not supported: the store can't load modules"},
-		{"FT.SEARCH a", "-ERR unknown command 'FT.SEARCH', with args beginning with: 'a'"},
+		{"TS.ADD a", "-ERR unknown command 'TS.ADD', with args beginning with: 'a'"},
 		{"SCRIPT LOAD return", "$40 63143b6f8007b98c53ca2149822777b3566f9241"},
 		{"SCRIPT SHOW 63143b6f8007b98c53ca2149822777b3566f9241", "$6 return"},
 		{"SCRIPT SHOW 0", "-NOSCRIPT No matching script."},

@@ -45,6 +45,9 @@ type testHost struct {
 	role          status.Role
 	afterReceipts []step.Input
 
+	relaysSearches bool
+	searches       []SearchRequest
+
 	slowLogThreshold int64
 	latencyThreshold int64 // 0 disables the latency monitor
 	latency          LatencyMonitor
@@ -121,6 +124,15 @@ func (h *testHost) SubmitAfterReceipts(in step.Input) { h.afterReceipts = append
 func (*testHost) StartSave(SaveRequest) SaveStart { return SaveDisabled }
 
 func (*testHost) StartSync(SyncRequest) bool { return false }
+
+func (*testHost) MaxSearchReply() int { return 1 << 20 }
+
+func (h *testHost) StartSearch(r SearchRequest) bool {
+	if h.relaysSearches {
+		h.searches = append(h.searches, r)
+	}
+	return h.relaysSearches
+}
 
 func (*testHost) StartShutdown(ShutdownRequest) bool { return false }
 

@@ -32,6 +32,8 @@ type queuedRunner interface {
 	runQueued(b []byte, cmd *commandSpec, argv [][]byte) []byte
 }
 
+const errNotInTransaction = "ERR Command not allowed inside a transaction"
+
 const errExecAbort = "EXECABORT Transaction discarded because of previous errors."
 
 const errExecAbortPrefix = "EXECABORT Transaction discarded because of: "
@@ -66,8 +68,10 @@ func (t *transaction) reject(c *call, text string) {
 // validate returns the error for an admitted command that the open transaction does not allow, or "".
 func (t *transaction) validate(rules *command.Rules, cmd *commandSpec) string {
 	switch {
+	case cmd.Group == spec.SearchGroup:
+		return errNotInTransaction + command.SearchOutsideAdvice
 	case cmd.Is(spec.NoMulti):
-		return "ERR Command not allowed inside a transaction"
+		return errNotInTransaction
 	case rules.OverMaxMemory && cmd.inMulti != immediate: // the queue itself needs memory
 		return fault.MaxMemory
 	case !cmd.exec:

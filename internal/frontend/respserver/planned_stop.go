@@ -118,15 +118,15 @@ func (c *Conn) isDelivering() bool {
 }
 
 // submitBarrier returns a signal for the end of all requests in progress. Call detach afterwards.
-func (s *Server) submitBarrier() (settled settledSignal, detach func()) {
-	settled = make(settledSignal, 1)
+func (s *Server) submitBarrier() (settled replySignal, detach func()) {
+	settled = make(replySignal, 1)
 	id := s.cfg.Engine.Attach(settled)
 	s.cfg.Submit([]step.Input{{Kind: step.InRequest, Op: step.OpSettled, Conn: id}})
 	return settled, func() { s.cfg.Engine.Detach(id) }
 }
 
-// settledSignal receives the reply to one step.OpSettled.
-type settledSignal chan struct{}
+// replySignal receives the reply to one request, without its body.
+type replySignal chan step.Reply
 
-func (s settledSignal) Reply(*step.Reply, []byte) { s <- struct{}{} }
-func (settledSignal) Flush(*netpoll.WriteBatch)   {}
+func (s replySignal) Reply(r *step.Reply, _ []byte) { s <- *r }
+func (replySignal) Flush(*netpoll.WriteBatch)       {}

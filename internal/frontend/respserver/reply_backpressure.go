@@ -13,6 +13,7 @@ import "sync/atomic"
 // and the clients responsible are then disconnected: see stall_timeout.go.
 type replyBudget struct {
 	limit, hard int64
+	longest     int64 // bytes of one reply
 	used        atomic.Int64
 
 	lendable int64        // bytes of large values that the core lends; any more must wait
@@ -21,7 +22,8 @@ type replyBudget struct {
 
 func (a *replyBudget) init(cfg *Config) {
 	a.limit, a.lendable = cfg.Settings.ReplyBytes, cfg.Settings.Core.LargeBytes
-	a.hard = a.limit + a.lendable + int64(max(cfg.Limits.MaxReply, cfg.LongestReply)) // one reply may exceed both
+	a.longest = int64(max(cfg.Limits.MaxReply, cfg.LongestReply))
+	a.hard = a.limit + a.lendable + a.longest // one reply may exceed both
 }
 
 // shareDivisor limits a connection to this fraction of the unused budget.
@@ -44,6 +46,20 @@ func (a *replyBudget) raiseCharge(charged, want int64) int64 {
 		}
 		if a.used.CompareAndSwap(used, used+now-charged) {
 			return now
+		}
+	}
+}
+
+// reserve charges a reply of a known size that waits outside the router, unless that could cost a client its
+// connection. It reports whether it has.
+func (a *replyBudget) reserve(size int64) bool {
+	for {
+		used := a.used.Load()
+		if size > a.unused(used)+a.longest {
+			return false
+		}
+		if a.used.CompareAndSwap(used, used+size) {
+			return true
 		}
 	}
 }

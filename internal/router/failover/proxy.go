@@ -166,6 +166,8 @@ func (r *Router) ServeProxied(conn net.Conn, port raftnode.Port) {
 		r.tasks.Go(func() { l.serveProbe(conn) })
 	case port == raftnode.Stopping:
 		r.tasks.Go(func() { l.serveStopping(conn) })
+	case port == raftnode.Indexer:
+		l.core.ServeIndexer(conn)
 	case !l.clients[port].deliver(conn):
 		conn.Close()
 	}

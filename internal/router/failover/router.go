@@ -133,6 +133,7 @@ func (r *Router) Start(context.Context) error {
 		return errors.Join(err, own.Close(), r.serverPort.Close())
 	}
 	r.opening.Done()
+	r.cfg.Router.Indexer.SetStore(r.serveIndexer)
 	r.member.Run()
 	r.serveSentinel()
 	r.tasks.Go(r.runPorts)
@@ -232,6 +233,7 @@ func (r *Router) turnOff() {
 	if r.member == nil {
 		return
 	}
+	began := time.Now()
 	r.awaitArchive()
 	drain, finishReceipts := r.awaitReceipts()
 	close(r.closing)
@@ -245,6 +247,7 @@ func (r *Router) turnOff() {
 	if l != nil {
 		l.drainAndTransfer(r.cfg.Number)
 	}
+	r.cfg.Router.Indexer.BeginStop(began, 0) // saving the rows must not compete with the handover
 	close(r.stop)
 	r.sentinel.Close() // after the transfer, so that subscribers learn the new leader
 	r.serverPort.shutDown()

@@ -29,6 +29,8 @@ var levelProbes = []struct {
 	{[]any{"EVAL", "return type(rawget(cjson, 'decode_array_with_array_mt'))", 0}, "nil", "function"},
 	{splitCommand("COMMAND LIST FILTERBY PATTERN bf.ad*"), "[]", "[bf.add]"},
 	{splitCommand("COMMAND LIST FILTERBY PATTERN xnack"), "[]", "[xnack]"},
+	{splitCommand("COMMAND LIST FILTERBY MODULE search"), "[]", "ft.search"},
+	{splitCommand("FT.INFO absent"), "ERR unknown command", "Unknown index name"},
 	{splitCommand("BF.RESERVE filter 0.01 100"), "ERR unknown command", "OK"},
 	{splitCommand("BF.ADD filter item"), "ERR unknown command", "true"},
 	{[]any{"EVAL", "return redis.call('bf.card', KEYS[1]) + 100", 1, "filter"}, "ERR Unknown Redis command", "101"},
@@ -95,7 +97,7 @@ func (r *rollback) serveNewClients() {
 	probeLevel(r.T, r.connect(probeDatabase), 2)
 	sendCommands(r.T, r.address,
 		"ACL SETUSER valkey on >word ~* alldbs +@all -keys",
-		"ACL SETUSER denied on >word ~* +@all -keys -xnack -xidmprecord -xcfgset -bf.add -@array -ds|apply",
+		"ACL SETUSER denied on >word ~* +@all -keys -xnack -xidmprecord -xcfgset -bf.add -@search -@array -ds|apply",
 		"ACL SETUSER allowed on >word ~* +get +@bloom +xnack (~other:* alldbs +xidmprecord)",
 		"HSETEX fields FIELDS 1 field value EXAT 4102444800",
 		"ZADD scores 5 member",
@@ -204,6 +206,7 @@ func (r *rollback) raiseLevel(raise func(), addresses ...string) {
 	expectReplies(r.T, r.address, 0, map[string]string{
 		"FCALL late 0":                             "PONG",
 		"ACL DRYRUN allowed BF.ADD filter item":    "OK",
+		"ACL DRYRUN denied FT.INFO index":          "This user has no permissions to run the 'ft.info' command",
 		"ACL DRYRUN denied BF.ADD filter item":     "This user has no permissions to run the 'bf.add' command",
 		"ACL DRYRUN denied XNACK s g FAIL IDS 1 1": "This user has no permissions to run the 'xnack' command",
 	})

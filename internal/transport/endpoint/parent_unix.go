@@ -13,7 +13,7 @@ import (
 // standard input, and dial Parent. For each connection it passes one end of a socket pair, so there is no
 // port or file to protect. Closing the listener ends the child's input.
 func ListenForChild() (l net.Listener, stdin *os.File, err error) {
-	control, stdin, err := socketPair()
+	control, stdin, err := SocketPair()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -39,7 +39,7 @@ func (l childListener) Accept() (net.Conn, error) {
 }
 
 func dialParent() (net.Conn, error) {
-	near, far, err := socketPair()
+	near, far, err := SocketPair()
 	if err != nil {
 		return nil, err
 	}
@@ -51,8 +51,8 @@ func dialParent() (net.Conn, error) {
 	return near, nil
 }
 
-// socketPair returns a connection, and its other end for another process.
-func socketPair() (near net.Conn, far *os.File, err error) {
+// SocketPair returns a connection, and its other end for another process.
+func SocketPair() (near net.Conn, far *os.File, err error) {
 	syscall.ForkLock.RLock() // macOS has no SOCK_CLOEXEC
 	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
 	if err == nil {

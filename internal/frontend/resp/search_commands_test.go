@@ -1,0 +1,123 @@
+package resp
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
+	"github.com/distributedstorage/ds/internal/test/require"
+	"github.com/distributedstorage/ds/internal/transport/indexerlink"
+)
+
+func newSearchRig() *rig {
+	r := newRig(nil)
+	r.host.relaysSearches = true
+	return r
+}
+
+// answerSearch replies to the only relayed command, and returns it.
+func (r *rig) answerSearch(t *testing.T, reply string) indexerlink.Request {
+	t.Helper()
+	require.Equal(t, len(r.host.searches), 1)
+	request, err := indexerlink.ParseRequest(r.host.searches[0].Encoded)
+	require.NoError(t, err)
+	r.host.searches = nil
+	r.s.CompleteSearch([]byte(reply))
+	r.collect()
+	r.resume()
+	return request
+}
+
+func TestSearchKeepsItsPlaceInAPipeline(t *testing.T) {
+	r := newSearchRig()
+	r.hold = true
+	r.feed([]byte("HSET d f 1\r\nFT.Search i *\r\nHSET d g 2\r\n"))
+	require.Equal(t, len(r.host.searches), 0)
+	r.release()
+	r.resume()
+	require.Equal(t, len(r.held), 0)
+	long := "+" + strings.Repeat("x", indexerlink.InlineReply)
+	request := r.answerSearch(t, long+"\r\n")
+	expect(t, strings.Join(request.Args, " "), "ft.search i *")
+	r.release()
+	expect(t, oneLine(r.takeOutput()), ":1 "+long+" :1")
+}
+
+func TestSuppressedSearchHasNoReply(t *testing.T) {
+	r := newSearchRig()
+	r.feed([]byte("CLIENT REPLY SKIP\r\nFT._LIST\r\nPING\r\n"))
+	r.answerSearch(t, "*0\r\n")
+	expect(t, oneLine(r.takeOutput()), "+PONG")
+}
+
+func TestSearchCarriesThePatternsOfItsUser(t *testing.T) {
+	r := newSearchRig()
+	r.call(strings.Fields("ACL SETUSER app on nopass ~a:* %R~b:* %W~c:* +@search (~d:* +ft.info) (~e:* +get)")...)
+	r.call("HELLO", "3", "AUTH", "app", "any")
+	for line, want := range map[string]string{
+		"FT.SEARCH i *": "a:* b:*", "FT.INFO i": "a:* b:* d:*", "FT.DROPINDEX i": "a:*", "FT.CREATE i SCHEMA f TAG": "a:*",
+	} {
+		r.feed([]byte(line + "\r\n"))
+		request := r.answerSearch(t, "+OK\r\n")
+		expect(t, strings.Join(request.Patterns, " "), want)
+		require.Equal(t, request.Resp3, true)
+	}
+}
+
+func TestSearchRefusals(t *testing.T) {
+	r := newSearchRig()
+	runExchanges(t, r, []exchange{
+		{"MULTI\r\nFT.SEARCH i *\r\nEXEC", "+OK -" + errNotInTransaction + command.SearchOutsideAdvice + " -" + errExecAbort},
+		{`EVAL "return redis.pcall('FT.INFO', 'i')" 0`, "-ERR This Redis command is not allowed from script" + command.SearchOutsideAdvice},
+		{"ft.aggregate i", "-ERR unknown command 'ft.aggregate', with args beginning with: 'i' " +
+			"(search has only FT.CREATE, FT.SEARCH, FT.INFO, FT.DROPINDEX and FT._LIST)"},
+		{"SELECT 1\r\nFT.CREATE i SCHEMA f TAG\r\nSELECT 0", "+OK -Cannot create index on db != 0 +OK"},
+	})
+	r.host.full = true
+	if got := r.call("FT.CREATE", "i", "SCHEMA", "f", "TAG"); !strings.HasPrefix(got, "-OOM") {
+		t.Errorf("above maxmemory: %q", got)
+	}
+	r.host.pause = CheckReplica
+	if got := r.call("FT.DROPINDEX", "i"); !strings.HasPrefix(got, "-READONLY") {
+		t.Errorf("on a standby: %q", got)
+	}
+	require.Equal(t, len(r.host.searches), 0)
+}
+
+func TestPauseOfWritesHoldsOnlyChangesOfIndexes(t *testing.T) {
+	r := newSearchRig()
+	r.feed([]byte("CLIENT PAUSE 1000 WRITE\r\nFT.SEARCH i *\r\nFT.DROPINDEX i\r\n"))
+	r.answerSearch(t, "*0\r\n")
+	require.Equal(t, len(r.host.searches), 0)
+	r.host.Unpause()
+	r.resume()
+	expect(t, r.answerSearch(t, "+OK\r\n").Args[0], "ft.dropindex")
+}
+
+func TestHiddenSearchIsUnknown(t *testing.T) {
+	for access, remedy := range map[spec.ModuleAccess]string{
+		spec.SearchNeedsLevel: "(this store has an older format without search: dsctl upgrade-format raises it)",
+		spec.SearchAbsent:     "(an embedded store has no search)",
+	} {
+		r := newSearchRig()
+		r.host.modules = access
+		runExchanges(t, r, []exchange{
+			{"FT._LIST", "-ERR unknown command 'FT._LIST', with args beginning with: " + remedy},
+			{"FT.ALTER", "-ERR unknown command 'FT.ALTER', with args beginning with:"},
+			{"ACL CAT search", "-ERR Unknown category 'search'"},
+		})
+		for line, name := range map[string]string{
+			"COMMAND": "ft.info", "COMMAND DOCS": "ft.info", "COMMAND LIST FILTERBY MODULE search": "ft.info", "ACL CAT": "search",
+			"ACL CAT read": "ft.info", "HELLO": "\nsearch\r", "MODULE LIST": ":21000", "INFO modules": "name=search,ver=21000,",
+		} {
+			// Indexes of hashes need no JSON.
+			for _, r.host.modules = range []spec.ModuleAccess{spec.JSONTurnedOff, access} {
+				r.feed([]byte(line + "\r\n"))
+				if out := r.takeOutput(); strings.Contains(out, name) != (r.host.modules != access) {
+					t.Errorf("%s with access %d: %.200q", line, r.host.modules, out)
+				}
+			}
+		}
+	}
+}

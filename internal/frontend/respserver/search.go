@@ -1,0 +1,193 @@
+package respserver
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/frontend/resp"
+	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/transport/netpoll"
+)
+
+// One goroutine relays each FT.* command to the indexer. The command stays pending in its session meanwhile, so the
+// request budget counts it, and its reply passes the ReadIndex gate like any other.
+
+const (
+	// SearchStopTimeout is how long a stop waits for the indexer's replies. It is below the time that a handover gives
+	// to clients, so a command that waits for an index gets an error and not a closed connection.
+	SearchStopTimeout = 250 * time.Millisecond
+	// replyRoomTimeout is how long a reply waits in the indexer for the reply budget. It exceeds the time in which
+	// clients that have stopped reading lose their share of that.
+	replyRoomTimeout = 10 * time.Second
+	replyRoomPoll    = 5 * time.Millisecond
+)
+
+// Indexer is the process that answers FT.*. Its methods are safe for concurrent use.
+type Indexer interface {
+	// IsRunning reports whether a process takes commands.
+	IsRunning() bool
+	// Ask starts a process if there is none, and then acts like indexerlink.Parent.Ask. If no process takes the
+	// command within a few seconds, the error wraps ErrNoIndexer.
+	Ask(ctx context.Context, request []byte, reserve func(size int) error) (reply []byte, err error)
+}
+
+// ErrNoIndexer means that a command was not sent to the indexer.
+var ErrNoIndexer = errors.New("the indexer is not running")
+
+// refusal is an error whose text is the client's reply.
+type refusal string
+
+func (r refusal) Error() string { return string(r) }
+
+const errNoReplyRoom = refusal("BUSY other clients have not read their replies, which leaves no memory for this one; " +
+	"try again, or use a smaller LIMIT")
+
+// searches is what the relayed commands share.
+type searches struct {
+	ctx    context.Context // ends when a stop has no more time for them
+	cancel context.CancelCauseFunc
+	// charging is held to reserve memory for a reply, and to turn that into its connection's charge. Otherwise another
+	// reply could take the memory in between. Lock order: charging, then the connection's.
+	charging sync.Mutex
+}
+
+func (s *searches) init() { s.ctx, s.cancel = context.WithCancelCause(context.Background()) }
+
+func (s *searches) interrupt() { s.cancel(refusal(resp.ErrSearchStopped)) }
+
+// MaxSearchReply implements resp.Host.
+func (h *host) MaxSearchReply() int { return int(h.replies.longest) }
+
+// StartSearch implements resp.Host. A write continues if its client leaves, as any other does.
+func (h *host) StartSearch(r resp.SearchRequest) bool {
+	s := h.server()
+	c := s.findConn(r.Conn)
+	if c == nil || !s.addHelper() {
+		return false
+	}
+	ctx, cancel := context.WithCancel(s.searches.ctx)
+	if !r.Writes {
+		c.mu.cancelSearch = cancel // the calling session holds the lock
+	}
+	go func() {
+		defer s.helpers.Done()
+		defer cancel()
+		relay := searchRelay{conn: c, request: r}
+		relay.deliver(relay.fetchReply(ctx))
+	}()
+	return true
+}
+
+func (c *Conn) cancelSearchLocked() {
+	if c.mu.cancelSearch != nil {
+		c.mu.cancelSearch()
+	}
+}
+
+// searchRelay is one command on its way to the indexer and back.
+type searchRelay struct {
+	conn     *Conn
+	request  resp.SearchRequest
+	reserved int64 // bytes of the reply budget
+}
+
+// fetchReply asks the indexer, unless that would start one for a store without indexes.
+func (r *searchRelay) fetchReply(ctx context.Context) ([]byte, error) {
+	s := r.conn.server
+	if r.request.WithoutIndexes != nil && !s.cfg.Indexer.IsRunning() {
+		exist, err := s.HasIndexes(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if !exist {
+			return r.request.WithoutIndexes, nil
+		}
+	}
+	reply, err := s.cfg.Indexer.Ask(ctx, r.request.Encoded, func(size int) error { return r.reserve(ctx, int64(size)) })
+	if err != nil && r.request.Writes && !errors.Is(err, ErrNoIndexer) {
+		return nil, refusal(fault.Unknown.Text() + ": the indexer has not replied")
+	}
+	return reply, err
+}
+
+// reserve waits until the reply budget has room for a long reply.
+func (r *searchRelay) reserve(ctx context.Context, size int64) error {
+	s := r.conn.server
+	if size > s.replies.longest {
+		return refusal("ERR the reply exceeds the size limit: use a smaller LIMIT")
+	}
+	for timeout := time.After(replyRoomTimeout); !r.tryReserve(size); {
+		r.conn.mu.Lock()
+		r.conn.mu.lackedWindow = true // see checkReplyWait
+		r.conn.mu.Unlock()
+		select {
+		case <-time.After(replyRoomPoll):
+		case <-timeout:
+			return errNoReplyRoom
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
+func (r *searchRelay) tryReserve(size int64) bool {
+	s := r.conn.server
+	s.searches.charging.Lock()
+	defer s.searches.charging.Unlock()
+	granted := s.replies.reserve(size)
+	if granted {
+		r.reserved += size
+	}
+	return granted
+}
+
+// deliver sends the client the reply, or else the error.
+func (r *searchRelay) deliver(reply []byte, err error) {
+	r.completeCommand(reply, err)
+	var writes netpoll.WriteBatch
+	r.conn.Flush(&writes)
+	writes.Write()
+}
+
+func (r *searchRelay) completeCommand(reply []byte, err error) {
+	c, s := r.conn, r.conn.server
+	s.searches.charging.Lock()
+	defer s.searches.charging.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.cancelSearch = nil
+	s.replies.used.Add(-r.reserved)
+	switch text, isRefusal := errors.AsType[refusal](err); {
+	case isRefusal:
+		c.mu.session.FailSearch(string(text))
+	case err != nil:
+		c.mu.session.FailSearch("LOADING " + err.Error())
+	default:
+		c.mu.session.CompleteSearch(reply)
+	}
+	c.collectLocked()
+}
+
+// HasIndexes reports whether the store has the definition of an index. It takes a read of one key.
+func (s *Server) HasIndexes(ctx context.Context) (bool, error) {
+	replies := make(replySignal, 1)
+	id := s.cfg.Engine.Attach(replies)
+	defer s.cfg.Engine.Detach(id)
+	s.cfg.Submit([]step.Input{{Kind: step.InRequest, Op: step.OpCommand, Cmd: command.Exists, Conn: id, Key: []byte(command.IndexesKey)}})
+	select {
+	case reply := <-replies:
+		if reply.Code == step.ReplyFault {
+			return false, refusal(reply.Fault.Text())
+		}
+		return reply.N > 0, nil
+	case <-ctx.Done():
+		return false, context.Cause(ctx)
+	case <-s.searches.ctx.Done():
+		return false, context.Cause(s.searches.ctx)
+	}
+}

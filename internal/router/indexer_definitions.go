@@ -1,0 +1,70 @@
+package router
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
+)
+
+// The pause before another attempt to read the definitions doubles between these limits.
+const minDefinitionPause, maxDefinitionPause = 20 * time.Millisecond, time.Second
+
+// definitionWatch tells when the store may have got its first index, whether by FT.CREATE, a restore or a standby's
+// applier: when a core begins to serve at a format level with search, and when it writes the key of the definitions.
+type definitionWatch struct {
+	due       chan struct{} // the key must be read
+	hasSearch bool          // as of the latest step; guarded by Router.mu
+}
+
+func (w *definitionWatch) recordLocked(e *step.Effects) {
+	hadSearch := w.hasSearch
+	w.hasSearch = e.Level >= kv.LevelSites
+	if w.hasSearch && (e.WroteIndexes || !hadSearch) {
+		select {
+		case w.due <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// watchDefinitions tells the indexer whether there are indexes, whenever that may have changed.
+func (r *Router) watchDefinitions() {
+	for {
+		select {
+		case <-r.indexes.due:
+		case <-r.stopping:
+			return
+		}
+		for pause := minDefinitionPause; !r.checkDefinitions(); pause = min(2*pause, maxDefinitionPause) {
+			if !r.sleep(pause) {
+				return
+			}
+		}
+	}
+}
+
+// checkDefinitions reports whether it has found out. It waits for missing servers without a read, which would count
+// as a client's error. No index could be built without them.
+func (r *Router) checkDefinitions() bool {
+	if facts := r.healthFacts(); facts.Fault != nil || facts.Ready.Unreadable > 0 {
+		return false
+	}
+	exist, err := r.front.port.Load().HasIndexes(context.Background())
+	if err == nil {
+		r.cfg.Indexer.RecordIndexes(exist)
+	}
+	return err == nil
+}
+
+// ServeIndexer takes a connection of any router's indexer: see respserver.Server.
+func (r *Router) ServeIndexer(conn net.Conn) {
+	port := r.front.port.Load()
+	if port == nil {
+		_ = conn.Close()
+		return
+	}
+	port.ServeIndexer(conn)
+}

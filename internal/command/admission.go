@@ -29,6 +29,7 @@ type Rules struct {
 	OverMaxMemory   bool
 	OneDatabase     bool // as in a cluster
 	OneSlot         bool // the keys of all admitted commands must be in one hash slot
+	ReservesKey     bool // IndexesKey may not be written
 
 	slot int // that slot plus 1, or 0 before the first key
 }
@@ -50,6 +51,7 @@ const (
 	OnReplica
 	OverMaxMemory
 	TooLong
+	ReservedKey
 	// PatternDenied is for SORT. Redis reports it when the command runs, so it does not abort a transaction.
 	PatternDenied
 )
@@ -102,6 +104,9 @@ func (r *Rules) Admit(row *spec.Row, argv [][]byte) Refusal {
 	}
 	if text := r.checkLengths(row, argv); text != "" {
 		return Refusal{Reason: TooLong, Text: text}
+	}
+	if r.ReservesKey && writesIndexesKey(row, argv) {
+		return Refusal{Reason: ReservedKey, Text: ErrReservedKey}
 	}
 	if r.User != nil && row.Is(spec.Sorts) {
 		if patterns := sortPatterns(argv); len(patterns) > 0 && !r.User.ReadsAllKeys(row, argv) {

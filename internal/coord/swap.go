@@ -29,6 +29,8 @@ type swapProgress struct {
 	written   bool  // the layout is queued for the journal
 	sent      bool  // it is durable, and was sent to the connected servers
 	until     int64 // end of the wait for those servers, or for suspect versions, in monotonic milliseconds
+
+	indexes *indexesCopy // nil unless it has started: see swap_indexes.go
 }
 
 // advanceSwap continues the gate's OpSwap, and reports whether it has ended.
@@ -64,6 +66,7 @@ func (c *Core) advanceSwap() bool {
 	if c.peers.Doubt.On { // another router may be serving
 		return c.endSwap(fault.Unknown)
 	}
+	c.deleteSwappedIndexes()
 	return c.endSwap(fault.OK)
 }
 
@@ -87,6 +90,13 @@ func (c *Core) beginSwap() bool {
 		return c.endSwap(fault.Outdated)
 	case len(c.history.Suspect.List) > 0:
 		return c.awaitComparison()
+	}
+	copied, k := c.copyIndexes()
+	if !copied {
+		return false
+	}
+	if k != fault.OK {
+		return c.endSwap(k)
 	}
 	c.peers.RaiseLevel(kv.LevelCollections)
 	c.base.Layout.Databases.Swap(a, b)
@@ -130,7 +140,7 @@ func (c *Core) endSwap(k fault.Kind) bool {
 	switch {
 	case k == fault.Outdated:
 		reply.Text = "SWAPDB needs release 0.3.0 or later on all servers and routers; nothing was done"
-	case c.gate.swap.unsettled && !c.gate.swap.written:
+	case c.gate.swap.unsettled && !c.gate.swap.written && c.gate.swap.indexes == nil:
 		reply.Text = "after a crash or failover, SWAPDB needs all servers to have been compared once; nothing was done"
 	}
 	c.base.Effects.Replies = append(c.base.Effects.Replies, reply)

@@ -37,6 +37,8 @@ type survey struct {
 type keyCount struct {
 	left reqtable.PartitionSet // partitions that are not counted yet
 	keys uint64
+
+	indexesPartition kv.Partition // of command.IndexesKey
 }
 
 // countRequest is a server's share of a count.
@@ -51,6 +53,7 @@ func (c *Queries) startCount(r *Request) {
 	q := r.Query
 	c.gen++
 	q.gen = c.gen
+	q.count.indexesPartition = kv.HashKey(r.DB, []byte(command.IndexesKey)).Partition()
 	for p := range kv.Partition(kv.Partitions) {
 		if wire.HasPartition(r.Arg, p) {
 			q.count.left.Add(p)
@@ -76,6 +79,7 @@ func (c *Queries) sendCounts(r *Request, partitions reqtable.PartitionSet) {
 		}
 		added := c.addCountHints(r, &byServer[s.Number], p, copy)
 		if added {
+			omitIndexes(r, &byServer[s.Number], p)
 			byServer[s.Number].partitions.Add(p)
 			q.waitSeq = max(q.waitSeq, c.Hints.Partitions.EndSeq[p])
 		}
@@ -103,6 +107,9 @@ func (c *Queries) addCountHints(r *Request, to *countRequest, p kv.Partition, co
 	to.hints += owed
 	entries := to.entries
 	for e := range c.useHints(r, p, copy) {
+		if r.Args.N == step.CountOmitsIndexes && string(e.Key) == command.IndexesKey {
+			continue // see omitIndexes
+		}
 		entries = wire.AppendEntry(entries, &e)
 		if len(entries) > maxCountHintBytes {
 			return false
@@ -110,6 +117,16 @@ func (c *Queries) addCountHints(r *Request, to *countRequest, p kv.Partition, co
 	}
 	to.entries = entries
 	return true
+}
+
+// omitIndexes applies step.CountOmitsIndexes to a partition. It adds a hint for a deletion that is newer than any
+// record, so the server leaves the key out in the same step in which it counts.
+func omitIndexes(r *Request, to *countRequest, p kv.Partition) {
+	if r.Args.N != step.CountOmitsIndexes || p != r.Query.count.indexesPartition {
+		return
+	}
+	deletion := kv.Head{Kind: kv.Tombstone, Version: kv.Version{Seq: math.MaxUint64}}
+	to.entries = wire.AppendEntry(to.entries, &wire.Entry{DB: r.DB, Head: deletion, Key: []byte(command.IndexesKey)})
 }
 
 // useHints iterates over a replica's hints in r's database, and makes the reply wait until they are durable.

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
@@ -63,6 +64,7 @@ func sampleSize(f *wire.Frame) uint64 {
 func (r *Replica) sampleCandidates(f *wire.Frame) (page []byte, list []victim) {
 	policy, samples := wire.Policy(f.Code), sampleSize(f)
 	sum, examined := uint64(0), 0
+	level := r.store.Level()
 	// The extra iteration covers the records of the first partition that precede the cursor.
 	for n := 0; n < kv.Partitions || n == kv.Partitions && len(list) == 0; n++ {
 		for more := wire.HasPartition(f.Value, r.evictionCursor.part); more; {
@@ -72,6 +74,9 @@ func (r *Replica) sampleCandidates(f *wire.Frame) (page []byte, list []victim) {
 			var e wire.Entry
 			for rest, ok := wire.NextEntry(heads, &e); ok; rest, ok = wire.NextEntry(rest, &e) {
 				r.evictionCursor.at.Advance(e.DB, kv.HashKey(e.DB, e.Key), e.Key)
+				if command.IsReserved(e.Key, level) {
+					continue
+				}
 				examined++
 				if e.Head.LiveAt(r.expiryTime) && !e.DB.Hidden() && (policy&wire.OnlyVolatile == 0 || e.Head.Volatile()) {
 					v := victim{from: len(page), rank: r.evictionRank(policy, &e), bytes: uint64(len(e.Key)) + uint64(e.Head.Length)}

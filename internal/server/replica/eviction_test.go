@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
@@ -72,4 +73,20 @@ func without(keys []string, key string) (rest []string) {
 		}
 	}
 	return rest
+}
+
+// If the server proposed the reserved key, the router would refuse it, and could ask forever.
+func TestReservedKeyIsNoCandidate(t *testing.T) {
+	p := admitted(t)
+	p.send(set([]byte(command.IndexesKey), 5, "value")).handle()
+	p.sync()
+	for _, c := range []struct {
+		level kv.FormatLevel
+		want  int
+	}{{kv.LevelDocuments, 1}, {kv.LevelSites, 0}} {
+		p.send(wire.Frame{Type: wire.Heartbeat, Level: c.level}).handle()
+		if got := victims(p, wire.LRU, 5, 1); len(got) != c.want {
+			t.Errorf("at level %d the victims are %q", c.level, got)
+		}
+	}
 }

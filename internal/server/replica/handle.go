@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/bits"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
@@ -132,6 +133,7 @@ func (s *Session) handleHeartbeat(f *wire.Frame, durable LSN, out *Responses) er
 		s.reply.Level = s.r.store.Level()
 	}
 	for _, k := range s.r.store.Keyspace(f.Value) {
+		s.r.omitReservedKey(&k, f.Value)
 		s.reply.Value = wire.AppendKeyspace(s.reply.Value, &k)
 	}
 	out.add(0, &s.reply)
@@ -143,6 +145,20 @@ func (s *Session) handleHeartbeat(f *wire.Frame, durable LSN, out *Responses) er
 		return nil
 	}
 	return s.r.PersistJournalSequence()
+}
+
+// omitReservedKey takes command.IndexesKey out of a database's counts for a set of partitions. The router could not
+// do that, because it does not know whether the key existed when the server counted.
+func (r *Replica) omitReservedKey(k *wire.Keyspace, partitions []byte) {
+	if k.DB.Hidden() || !command.ReservesKey(r.store.Level()) {
+		return
+	}
+	key := []byte(command.IndexesKey)
+	head, _ := r.store.Head(k.DB, key)
+	isPermanent := head.Kind == kv.Live && head.Expiry == 0 // the counts may already omit any other
+	if isPermanent && wire.CountsPartition(partitions, kv.HashKey(k.DB, key).Partition()) {
+		k.Count(len(key), &head, -1)
+	}
 }
 
 // countPartitions returns the number of partitions in a heartbeat's bit set.

@@ -161,7 +161,7 @@ func (h *clusterHandler) countKeysInSlot(c *call) {
 	case slot < 0 || slot >= hashslot.Count:
 		c.fail("ERR Invalid slot")
 	default:
-		l := newListing(listCount, c.client.limits)
+		l := newListing(listCount, c.client)
 		l.selects = func(e *wire.Entry) bool { return hashslot.Of(e.Key) == int(slot) }
 		c.startMultiRound(l)
 	}
@@ -175,7 +175,7 @@ func (h *clusterHandler) getKeysInSlot(c *call) {
 	case slot < 0 || slot >= hashslot.Count || count < 0:
 		c.fail("ERR Invalid slot or number of keys")
 	default:
-		l := newListing(listKeys, c.client.limits)
+		l := newListing(listKeys, c.client)
 		l.selects = func(e *wire.Entry) bool { return l.n < count && hashslot.Of(e.Key) == int(slot) }
 		c.startMultiRound(l)
 	}

@@ -33,7 +33,7 @@ func (h *dsHandler) salvage(c *call) { c.submit(step.OpCommand, c.argv[2]).Cmd =
 func (h *dsHandler) converged(c *call) { c.submit(step.OpConverged, nil).N = 1 }
 
 func (h *dsHandler) keys(c *call) {
-	c.startMultiRound(&visibleKeys{keyListing: *newListing(listKeys, c.client.limits)})
+	c.startMultiRound(&visibleKeys{keyListing: *newListing(listKeys, c.client)})
 }
 
 // renderStatus returns the render function of a command whose response is an encoded T.

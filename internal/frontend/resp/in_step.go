@@ -78,7 +78,7 @@ func serveFromStore(store command.Store, in *step.Input) (r step.Reply, body []b
 		entries, next, omitted := store.List(in.DB, in.Range())
 		r.Code, r.N, r.Misses, body = step.ReplyList, int64(next), omitted, entries
 	case step.OpCount:
-		r.Code, r.N, body = step.ReplyCount, store.Count(in.DB), noPartitions
+		r.Code, r.N, body = step.ReplyCount, countInStore(store, in), noPartitions
 	case step.OpKeyspace:
 		r.Code, body = step.ReplyKeyspace, store.Keyspace()
 	case step.OpFlush:
@@ -91,6 +91,15 @@ func serveFromStore(store command.Store, in *step.Input) (r step.Reply, body []b
 		panic("resp: the row of a command lacks the flag noscript")
 	}
 	return r, body
+}
+
+// countInStore returns the N of the response to a step.OpCount.
+func countInStore(store command.Store, in *step.Input) int64 {
+	var omitted command.Reply
+	if in.N == step.CountOmitsIndexes {
+		omitted, _ = store.Do(command.Exists, [][]byte{[]byte("exists"), []byte(command.IndexesKey)}, in.DB)
+	}
+	return store.Count(in.DB) - omitted.N
 }
 
 // builtinScript is a command of stepHost as a statement of an atomic step. It implements command.Script.

@@ -19,8 +19,8 @@ type keyCount struct {
 // These are encoded partition sets: see wire.AppendPartitions.
 var allPartitions, noPartitions = bytes.Repeat([]byte{0xff}, kv.Partitions/8), make([]byte, kv.Partitions/8)
 
-func newKeyCount(limits *Limits) *keyCount {
-	c := &keyCount{keyListing: *newListing(listCount, limits), left: allPartitions}
+func newKeyCount(client *clientState) *keyCount {
+	c := &keyCount{keyListing: *newListing(listCount, client), left: allPartitions}
 	c.selects = func(e *wire.Entry) bool { return wire.HasPartition(c.left, kv.HashKey(e.DB, e.Key).Partition()) }
 	return c
 }
@@ -29,7 +29,11 @@ func (c *keyCount) sendRequests(w *requestWriter) {
 	if c.listing {
 		c.keyListing.sendRequests(w)
 	} else if c.runnable() {
-		w.add(0, step.OpCount, nil).Value = c.left
+		in := w.add(0, step.OpCount, nil)
+		in.Value = c.left
+		if c.hides {
+			in.N = step.CountOmitsIndexes
+		}
 		c.state = listingWaits
 	}
 }

@@ -31,6 +31,7 @@ type keyListing struct {
 	maxReply int                    // Limits.MaxReply
 	match    []byte                 // glob pattern; nil matches all keys
 	selects  func(*wire.Entry) bool // nil selects all keys
+	hides    bool                   // see clientState.hidesIndexes
 	state    listingState
 	span     command.KeyRange // of the current or next request
 	n        int64
@@ -44,8 +45,8 @@ type keyListing struct {
 	mixed     bool  // a SWAPDB has happened between two responses
 }
 
-func newListing(kind listingKind, limits *Limits) *keyListing {
-	return &keyListing{kind: kind, maxReply: limits.MaxReply, span: wholeDatabase}
+func newListing(kind listingKind, client *clientState) *keyListing {
+	return &keyListing{kind: kind, maxReply: client.limits.MaxReply, hides: client.hidesIndexes(), span: wholeDatabase}
 }
 
 var wholeDatabase = command.KeyRange{Width: kv.Partitions, Keys: keysPerRange}
@@ -97,7 +98,7 @@ func (l *keyListing) recordDatabase(r *step.Reply) {
 
 // restart discards all responses. Call it if they have come from two databases.
 func (l *keyListing) restart() {
-	*l = keyListing{kind: l.kind, maxReply: l.maxReply, match: l.match, selects: l.selects, span: wholeDatabase}
+	*l = keyListing{kind: l.kind, maxReply: l.maxReply, match: l.match, selects: l.selects, hides: l.hides, span: wholeDatabase}
 }
 
 func (l *keyListing) addPage(page []byte) {
@@ -107,7 +108,8 @@ func (l *keyListing) addPage(page []byte) {
 		if page, ok = wire.NextEntry(page, &e); !ok || l.errText != "" {
 			return
 		}
-		if l.selects != nil && !l.selects(&e) {
+		isHidden := l.hides && string(e.Key) == command.IndexesKey
+		if isHidden || l.selects != nil && !l.selects(&e) {
 			continue
 		}
 		if l.kind == listCount {

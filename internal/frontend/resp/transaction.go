@@ -239,7 +239,7 @@ func (h *transactionHandler) exec(c *call) {
 	}
 	if m.swaps() && m.commands[0].reply == nil {
 		if a, b, text := parseSwap(m.commands[0].argv, c.client.limits.Databases); text == "" {
-			in.Op, in.DB, in.N = step.OpSwap, a, b
+			setSwap(in, a, b, c.client.level)
 		}
 	}
 	if slices.ContainsFunc(m.commands, func(it queuedCommand) bool { return it.followsStep() }) {

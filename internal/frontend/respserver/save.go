@@ -174,7 +174,9 @@ func (s *Server) ServeTrusted(nc net.Conn) {
 	s.mu.Lock()
 	s.mu.pending++
 	s.mu.Unlock()
-	c := newConn(s, socket, &s.probeLimits, trustedHost{(*host)(s), acl.New("")})
+	limits := s.probeLimits
+	limits.OwnsIndexes = true
+	c := newConn(s, socket, &limits, trustedHost{(*host)(s), acl.New("")})
 	c.child = true
 	s.startConn(c)
 }

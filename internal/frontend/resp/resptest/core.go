@@ -352,7 +352,8 @@ func (c *Core) countKeys(in *step.Input, r *step.Reply) {
 			return asked
 		}
 		for k := range c.partitions[dbPartition{in.DB, p}] {
-			if _, ok := c.get(dbPartition{in.DB, p}, []byte(k)); ok {
+			isOmitted := in.N == step.CountOmitsIndexes && k == command.IndexesKey
+			if _, ok := c.get(dbPartition{in.DB, p}, []byte(k)); ok && !isOmitted {
 				r.N++
 			}
 		}

@@ -54,5 +54,7 @@ type Skipped struct {
 	Functions  int64            `json:"skipped-functions,omitempty"`   // libraries of FUNCTION LOAD
 	ModuleData int64            `json:"skipped-module-data,omitempty"` // modules' global state, and their metadata on keys
 
+	Indexes SearchIndexes `json:"skipped-indexes,omitzero"` // in that global state
+
 	ModuleTypes []ModuleType `json:"-"` // the first maxModuleTypes types of the modules' keys
 }

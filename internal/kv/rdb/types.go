@@ -65,7 +65,7 @@ const templateHash = "a hash with a template"
 
 // metadataLayouts has the layout of each opcode that can occur between keys.
 var metadataLayouts = map[byte]layout{
-	opSlotInfo: "lll", opModuleAux: "lllm", opIdle: "l", opFrequency: "b", opResize: "ll",
+	opSlotInfo: "lll", opIdle: "l", opFrequency: "b", opResize: "ll",
 	opKeyMeta: "(fm)", opRAMLRU: "l", opSlotNumber: "l",
 }
 
@@ -117,15 +117,17 @@ func matchingParen(f layout, i int) int {
 // skipModule skips a module's tagged fields, up to the end marker.
 func (d *decoder) skipModule() {
 	defer d.liftStringLimit()()
-	parts := [...]layout{1: "l", 2: "l", 3: "f", 4: "e", 5: "s"}
-	for d.err == nil {
-		switch n := d.readCount(); {
-		case n == 0:
-			return
-		case n < uint64(len(parts)):
-			d.skipLayout(parts[n])
-		default:
-			d.fail("a module's value has an unknown part (%d)", n)
-		}
+	for tag := d.readCount(); tag != moduleEnd; tag = d.readCount() {
+		d.skipModuleField(tag)
 	}
+}
+
+// skipModuleField skips the field that follows a tag.
+func (d *decoder) skipModuleField(tag uint64) {
+	parts := [...]layout{1: "l", 2: "l", 3: "f", 4: "e", 5: "s"}
+	if tag >= uint64(len(parts)) {
+		d.fail("a module's value has an unknown part (%d)", tag)
+		return
+	}
+	d.skipLayout(parts[tag])
 }

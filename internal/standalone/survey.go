@@ -13,6 +13,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/datatools/aof"
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/staging"
@@ -264,6 +265,6 @@ func (s *survey) chooseEvicted(bytes int64) func(key []byte) bool {
 	kept := float64(bytes-pinned) / float64(max(1, s.peakBytes-pinned))
 	return func(key []byte) bool {
 		id := keyID{name: xxh3.Hash(key)}
-		return s.mayEvict(id) && float64(id.name)/math.MaxUint64 >= kept
+		return string(key) != command.IndexesKey && s.mayEvict(id) && float64(id.name)/math.MaxUint64 >= kept
 	}
 }

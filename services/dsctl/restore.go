@@ -178,7 +178,8 @@ func summarizeRestore(res transfer.Restored) string {
 		what string
 	}{
 		{res.Kept, "existing keys kept"}, {res.DeletedLater, "left out because they were deleted later"},
-		{res.Libraries, "function libraries " + verb}, {res.Expired, "already expired"}, {skipped, "of other types skipped"}, {res.Functions, "function libraries skipped"},
+		{res.Libraries, "function libraries " + verb}, {res.Indexes, "search indexes " + verb},
+		{res.Expired, "already expired"}, {skipped, "of other types skipped"}, {res.Functions, "function libraries skipped"},
 		{res.Evicted, "keys evicted during the restore (maxmemory)"}, {res.Existing, "keys of the store would be overwritten"},
 	} {
 		if part.n > 0 {

@@ -41,7 +41,10 @@ func (v *Verified) readKeys(p *Point) error {
 	v.Keys, v.Libraries = 0, len(p.libraries)
 	return p.visitRecords(p.image.scan(0, lastDatabase, nil), func(r *record) error {
 		key, err := p.convert(r)
-		if v.Keys++; err == nil && key.Type != kv.TypeString {
+		if err != nil || !dump.DefinesIndexes(key) {
+			v.Keys++
+		}
+		if err == nil && key.Type != kv.TypeString {
 			err = key.Members(func(*dump.Member) error { return nil })
 		}
 		if damaged, ok := errors.AsType[DamagedKey](err); ok {

@@ -17,13 +17,15 @@ func ForEachRecord(from Reader, visit func(*Record) error) error {
 	}
 }
 
-// CopyRecords writes the selected records, and returns their number.
+// CopyRecords writes the selected records, and returns the number of keys among them: see DefinesIndexes.
 func CopyRecords(to Writer, from Reader, selects func(*Record) bool) (n int64, err error) {
 	err = ForEachRecord(from, func(r *Record) error {
 		if !selects(r) {
 			return nil
 		}
-		n++
+		if !DefinesIndexes(r) {
+			n++
+		}
 		return to.Write(r)
 	})
 	return n, err

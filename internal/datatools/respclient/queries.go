@@ -108,10 +108,12 @@ func (c *Conn) ParseScan(r respcodec.Reply) (cursor string, keys []string, err e
 // FindAnyKey returns a key of the first database that has one. db is -1 if all are empty.
 func (c *Conn) FindAnyKey(databases int) (db int, key string, err error) {
 	for db := range databases {
-		if replies, err := c.CallAll(new(Pipeline).Select(db).Add("RANDOMKEY")); err != nil {
+		key, found, err := c.findKey(db)
+		if err != nil {
 			return -1, "", fmt.Errorf("looking for keys in %s: %w", c.Name, err)
-		} else if !replies[1].IsNull() {
-			return db, replies[1].Text, nil
+		}
+		if found {
+			return db, key, nil
 		}
 	}
 	return -1, "", nil

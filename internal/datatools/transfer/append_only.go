@@ -27,7 +27,7 @@ const replayBytes = 4 << 20
 // and nothing is retried. Its clock must be earlier than every expiry in the files, because a later command
 // may renew a key that has expired by now.
 func Replay(ctx context.Context, a Address, files []string, o Options) (commands int64, err error) {
-	a.anySize = true
+	a.anySize, o.defersIndexNote = true, true
 	r := &replay{Options: o, to: a, deletions: newDeletionReplay(files)}
 	for i, path := range files {
 		if err := r.loadFile(ctx, path); errors.Is(err, aof.ErrTruncated) && i == len(files)-1 {
@@ -35,6 +35,9 @@ func Replay(ctx context.Context, a Address, files []string, o Options) (commands
 		} else if err != nil {
 			return r.commands, fmt.Errorf("%s: %w", path, err)
 		}
+	}
+	if r.indexes.Count > 0 {
+		o.Note(dump.DescribeLeftIndexes(r.indexes))
 	}
 	return r.commands, nil
 }
@@ -46,6 +49,7 @@ type replay struct {
 	commands  int64
 	limits    respclient.StringLimits
 	deletions deletionReplay
+	indexes   rdb.SearchIndexes // that the source has, as of the latest command
 }
 
 func (r *replay) loadFile(ctx context.Context, path string) error {
@@ -58,7 +62,9 @@ func (r *replay) loadFile(ctx context.Context, path string) error {
 	r.deletions.learnOrigin(origin)
 	if err == nil && dumpBytes > 0 {
 		open := func(context.Context) (dump.Reader, error) { return dump.Open(io.NewSectionReader(file, 0, dumpBytes)) }
-		_, err = RestoreFrom(ctx, r.to, Source{Name: "its dump", Open: open}, Policy{Mode: ReplaceExisting}, r.Options)
+		var res Restored
+		res, err = RestoreFrom(ctx, r.to, Source{Name: "its dump", Open: open}, Policy{Mode: ReplaceExisting}, r.Options)
+		r.indexes = res.Skipped.Indexes
 	}
 	if err != nil {
 		return err
@@ -117,7 +123,9 @@ func (r *replay) runBatch(c *respclient.Conn, batch [][]string) error {
 	var sent, logged [][]string // logged has the original of each command that is sent
 	for _, words := range batch {
 		name, unsupportedType := strings.ToUpper(words[0]), rdb.FindUnsupportedType(words)
+		dump.TrackIndexes(&r.indexes, words)
 		switch {
+		case dump.IsIndexCommand(name):
 		case unsupportedType != "":
 			return fmt.Errorf("the key %.60q has the type %s, which the store does not support", words[1], unsupportedType)
 		case readsClock(name, words[1:]):

@@ -26,6 +26,7 @@ func Export(ctx context.Context, path string, to dump.Writer, o Options) error {
 func ExportFrom(ctx context.Context, from Source, to dump.Writer, o Options) error {
 	in := &input{Options: o, source: from}
 	_, err := in.verify(ctx, func(r *dump.Record) error {
+		noteDefinitions(o, r)
 		if r.Type == kv.TypeString {
 			return nil
 		}
@@ -47,6 +48,13 @@ func ExportFrom(ctx context.Context, from Source, to dump.Writer, o Options) err
 		return fmt.Errorf("%w. The output is incomplete", err)
 	}
 	return nil
+}
+
+// noteDefinitions explains the record of the search indexes, which the user has not seen among the store's keys.
+func noteDefinitions(o Options, r *dump.Record) {
+	if dump.DefinesIndexes(r) {
+		o.Note(fmt.Sprintf("the search indexes are exported as the hash %s, from which only dsctl restore creates them again", r.Key))
+	}
 }
 
 // ExportRDB writes a source to a file, as Backup does: in the oldest version of RDB that can hold it.
@@ -88,6 +96,7 @@ func spoolSource(ctx context.Context, from Source, dir string, o Options) (*spoo
 	hasDocuments, hasBloom := false, false
 	_, err = in.verify(ctx, func(r *dump.Record) (err error) {
 		hasDocuments = hasDocuments || r.Type == kv.TypeJSON
+		noteDefinitions(o, r)
 		hasBloom = hasBloom || r.Type == kv.TypeBloom
 		if r.Type == kv.TypeStream {
 			r.Members = buffer.SortStream(dump.DropExpiredPairs(r.Members, in.now()))

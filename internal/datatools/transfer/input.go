@@ -125,13 +125,18 @@ func forEachRecord(ctx context.Context, from dump.Reader, visit func(*dump.Recor
 	return err
 }
 
-// CountRecords reads a whole dump, and so fails for a corrupt one.
+// CountRecords returns the number of keys in a dump. It reads the whole, and so fails for a corrupt one.
 func CountRecords(ctx context.Context, file io.Reader) (n int64, err error) {
 	from, err := dump.Open(contextReader{ctx, file})
 	if err != nil {
 		return 0, err
 	}
-	err = forEachRecord(ctx, from, func(*dump.Record) error { n++; return nil })
+	err = forEachRecord(ctx, from, func(r *dump.Record) error {
+		if !dump.DefinesIndexes(r) {
+			n++
+		}
+		return nil
+	})
 	if err != nil {
 		return 0, err
 	}
@@ -168,6 +173,9 @@ func (in *input) verify(ctx context.Context, visit func(*dump.Record) error) (du
 	}
 	if skipped.ModuleData > 0 {
 		in.Note(fmt.Sprintf("it has auxiliary module data (%d), which is skipped", skipped.ModuleData))
+	}
+	if skipped.Indexes.Count > 0 && !in.defersIndexNote {
+		in.Note(dump.DescribeLeftIndexes(skipped.Indexes))
 	}
 	return skipped, nil
 }

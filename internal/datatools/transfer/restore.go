@@ -16,6 +16,7 @@ type Restored struct {
 	Expired   int64 `json:"expired"` // in the file, but past their expiry, or without members
 	Evicted   int64 `json:"evicted"` // by the store meanwhile because of maxmemory, whether from the file or not
 	Libraries int64 `json:"functions,omitempty"`
+	Indexes   int64 `json:"indexes,omitempty"` // definitions of search indexes
 	dump.Skipped
 
 	Kept         int64      `json:"kept,omitempty"`          // not written, because the store has them
@@ -46,6 +47,9 @@ type restoration struct {
 	inFlight        int         // bytes; see awaitWindow
 	libraries       [][]byte    // that remain to be loaded
 	result          Restored
+
+	reservesKey bool // the file has command.IndexesKey, and the store reserves it
+	indexes     []indexDefinition
 }
 
 // Restore is RestoreFrom for a file.
@@ -69,6 +73,7 @@ func RestoreFrom(ctx context.Context, a Address, from Source, p Policy, o Option
 	if err := r.check(ctx); err != nil {
 		return Restored{}, fmt.Errorf("%w. Nothing was restored", err)
 	}
+	r.result.Indexes = int64(len(r.indexes))
 	if o.DryRun {
 		r.ledger.report(&r.result)
 		r.result.Keys, r.result.Expired = r.content.live, r.content.expired
@@ -80,6 +85,11 @@ func RestoreFrom(ctx context.Context, a Address, from Source, p Policy, o Option
 	}
 	if err := withRetries(ctx, a, o, "restore", func() error { return r.write(ctx) }); err != nil {
 		return Restored{}, fmt.Errorf("the restore is incomplete, with at most %d of %d keys written: %w. %s", r.sent, r.content.records, err, r.adviseRetry())
+	}
+	if len(r.indexes) > 0 {
+		if err := r.withConn(ctx, r.writeIndexes); err != nil {
+			return Restored{}, fmt.Errorf("all keys were restored, but %w", err)
+		}
 	}
 	r.ledger.report(&r.result)
 	if r.countsEvictions {
@@ -118,7 +128,8 @@ func (r *restoration) check(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if r.result.Skipped, err = r.in.verify(ctx, r.countRecord); err != nil {
+	inspect := func(record *dump.Record) error { return r.inspectRecord(ctx, record) }
+	if r.result.Skipped, err = r.in.verify(ctx, inspect); err != nil {
 		return err
 	}
 	r.content.latest = nil
@@ -156,6 +167,9 @@ func (r *restoration) forEachTarget(ctx context.Context, visit func(number int64
 	number := int64(-1)
 	var target dump.Record
 	_, err := r.in.forEachRecord(ctx, func(record *dump.Record) error {
+		if r.restoresAsIndexes(record) {
+			return nil
+		}
 		number++
 		if r.Mode == KeepExisting && r.content.superseded.has(number) {
 			return nil

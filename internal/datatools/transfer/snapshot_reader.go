@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
@@ -33,6 +34,8 @@ type Options struct {
 	Note      func(text string)     // called with messages for the user
 
 	LoadingString func(done, all int64) // like Loading, with the bytes of a long string
+
+	defersIndexNote bool // the caller names the indexes that are left behind, because commands may still drop them
 }
 
 // snapshotReader reads all keys of a store while clients write.
@@ -127,6 +130,7 @@ func (r *snapshotReader) scanAll(ctx context.Context) (err error) {
 	info, err := r.client.ReadInfo("keyspace")
 	r.total, _ = info.CountKeys()
 	for db := 0; db < len(r.used) && err == nil; db++ {
+		err = r.fetchReservedKey(db)
 		for cursor := "0"; err == nil; {
 			began := time.Now()
 			if cursor, err = r.scanPage(db, cursor); err != nil {
@@ -148,6 +152,22 @@ func (r *snapshotReader) scanAll(ctx context.Context) (err error) {
 		}
 	}
 	return err
+}
+
+// fetchReservedKey reads command.IndexesKey, which SCAN omits. That needs no permission beyond those for other keys.
+func (r *snapshotReader) fetchReservedKey(db int) error {
+	if err := r.selectDB(db); err != nil {
+		return err
+	}
+	found, err := r.client.Call("EXISTS", command.IndexesKey)
+	if hasErrorPrefix(err, "NOPERM") { // the user has only some of the keys
+		return nil
+	}
+	if err != nil || found.N == 0 {
+		return err
+	}
+	r.used[db] = true
+	return r.fetch(db, []string{command.IndexesKey}, false)
 }
 
 func (r *snapshotReader) reportProgress() {

@@ -1,0 +1,96 @@
+package transfer
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/datatools/dump"
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
+)
+
+// A dump has the definitions of search indexes as the hash command.IndexesKey. A store that reserves this key gets
+// them one by one, like function libraries, because an application may have created its indexes before the restore.
+// So the store keeps its other indexes, and only ReplaceExisting overwrites one of the same name. Any other server
+// gets an ordinary key, which defines indexes again after an upgrade or a later dump.
+
+// indexDefinition is a field of command.IndexesKey.
+type indexDefinition struct{ name, arguments string }
+
+// maxDefinitionBytes bounds the memory for a file's definitions. One takes about a kilobyte.
+const maxDefinitionBytes = 64 << 20
+
+// inspectRecord adds a record of the first pass to r.content or to r.indexes.
+func (r *restoration) inspectRecord(ctx context.Context, record *dump.Record) error {
+	if string(record.Key) == command.IndexesKey && !r.reservesKey {
+		if err := r.unlockReservedKey(ctx); err != nil {
+			return err
+		}
+	}
+	if r.restoresAsIndexes(record) {
+		return r.readIndexes(record)
+	}
+	return r.countRecord(record)
+}
+
+// restoresAsIndexes reports whether a record is no part of the keys to restore.
+func (r *restoration) restoresAsIndexes(record *dump.Record) bool {
+	return r.reservesKey && dump.DefinesIndexes(record)
+}
+
+// unlockReservedKey sets r.reservesKey. If the store does reserve the key, it makes later connections send DS ANYSIZE.
+func (r *restoration) unlockReservedKey(ctx context.Context) error {
+	plain := r.to
+	plain.anySize = false
+	return withRetries(ctx, plain, r.Options, "check", func() error {
+		c, err := dial(ctx, plain)
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		if r.reservesKey, err = c.ProbeReservedKey(); !r.reservesKey {
+			return err
+		}
+		if _, err := c.Call("DS", "ANYSIZE"); err != nil {
+			return fmt.Errorf("it has search indexes, for which the user needs +ds|anysize: %w", err)
+		}
+		r.to.anySize = true
+		return nil
+	})
+}
+
+// readIndexes keeps the definitions in a record, unless its database is restored to another one.
+func (r *restoration) readIndexes(record *dump.Record) error {
+	if r.ToDB != nil && *r.ToDB != 0 {
+		return nil
+	}
+	r.indexes = nil // a later record replaces an earlier one
+	bytes := 0
+	return record.Members(func(m *dump.Member) error {
+		bytes += len(m.Name) + len(m.Value) + bytesPerMember
+		if bytes > maxDefinitionBytes {
+			return fmt.Errorf("its definitions of search indexes (%s) exceed %d MiB", command.IndexesKey, maxDefinitionBytes>>20)
+		}
+		r.indexes = append(r.indexes, indexDefinition{string(m.Name), string(m.Value)})
+		return nil
+	})
+}
+
+// writeIndexes adds the definitions to the store. It follows the keys, so that no search finds only a part of those.
+func (r *restoration) writeIndexes(c *respclient.Conn) error {
+	write := "HSETNX"
+	if r.Mode == ReplaceExisting {
+		write = "HSET"
+	}
+	for _, index := range r.indexes {
+		replies, err := c.CallAll(new(respclient.Pipeline).Add(write, command.IndexesKey, index.name, index.arguments).
+			Add("HGET", command.IndexesKey, index.name))
+		if err != nil {
+			return fmt.Errorf("the store refuses the search index %.100q: %w", index.name, err)
+		}
+		if replies[1].Text != index.arguments {
+			r.Note(fmt.Sprintf("the store keeps its own definition of the search index %.100q (--replace overwrites it)", index.name))
+		}
+	}
+	return nil
+}

@@ -182,6 +182,7 @@ func printVerification(out io.Writer, v *migrate.Verification) {
 	printLines(out, "not compared: ", v.LeftOut.Describe())
 	printLines(out, "difference: ", v.Differences.Describe())
 	printLines(out, "difference: the function library ", v.Libraries)
+	printLines(out, "difference: the search index ", v.Indexes)
 	if v.Differs() {
 		fmt.Fprintf(out, "the two sides differ; equal: %s\n", migrate.CountKeys(v.Equal))
 	} else {

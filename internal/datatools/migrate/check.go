@@ -77,6 +77,9 @@ func (m *Migration) Check(ctx context.Context) (*Plan, error) {
 	if err := m.checkLibraries(s, t, p); err != nil {
 		return nil, err
 	}
+	if err := m.checkIndexes(s, p); err != nil {
+		return nil, err
+	}
 	slices.Sort(p.Problems)
 	p.Caveats = p.listCaveats()
 	return p, m.checkCapacity(t, p, overwritten)
@@ -134,7 +137,7 @@ func (m *Migration) connectBoth(ctx context.Context) (*target, *source, error) {
 			return nil, nil, fmt.Errorf("%s is the store itself: --from names the old server, and --addr the new store", n.Name)
 		}
 	}
-	if s.nodes[0].info["executable"] == "router" { // the source is a store
+	if s.nodes[0].isStore() {
 		err = t.retry(func(bool) error { return m.store.raiseLimits(t.conn) })
 	}
 	if err != nil {
@@ -205,6 +208,11 @@ func (s *storeFacts) read(c *respclient.Conn) (err error) {
 	s.lacksDocuments = replies[6].IsUnknownCommand()
 	s.lacksBloom = replies[7].IsUnknownCommand()
 	s.lacksProducers = replies[8].IsUnknownCommand()
+	if !s.reservesKey { // a later connection may have sent DS ANYSIZE
+		if s.reservesKey, err = c.ProbeReservedKey(); err != nil {
+			return err
+		}
+	}
 	if s.strings, err = c.ReadStringLimits(); err != nil {
 		return err
 	}

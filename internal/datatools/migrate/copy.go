@@ -35,6 +35,7 @@ type copier struct {
 	outage      outage
 	cutover     cutover
 	libraries   libraryCopy
+	indexes     indexCopy
 	replicas    replicaHistory
 	resumes     bool // an earlier copy into this store has not cut over
 }
@@ -208,6 +209,9 @@ func (s *session) follow(ctx context.Context, store *target) error {
 		if err := s.copyLibraries(store, stopping); err != nil {
 			return err
 		}
+		if err := s.copyIndexes(store, stopping); err != nil {
+			return err
+		}
 		s.mu.Lock()
 		if len(s.ledger.unstable) == 0 {
 			s.mu.phase, s.mu.syncedAt = Following, syncedAt
@@ -281,6 +285,13 @@ func (s *session) deleteMissing(store *target) error {
 		owned := s.source.splitByOwner(keys)
 		return s.source.forEachNode(func(n *node) error { return s.replicators[n.index].copyKeys(db, owned[n.index]) })
 	})
+}
+
+// noteOnce passes on a note, unless it is empty or the operator has seen it.
+func (c *copier) noteOnce(text string) {
+	if _, warned := c.warned.LoadOrStore(text, true); !warned && text != "" {
+		c.cfg.Note(text)
+	}
 }
 
 // warnOfOmissions warns, once per reason, that a key has appeared which the store can't hold. The copy

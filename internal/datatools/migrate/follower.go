@@ -169,6 +169,9 @@ func (f *follower) runRound(ctx context.Context, s *session, streams []*stream) 
 	if err := s.copyLibraries(f.applier.target, !stoppedAt.IsZero()); err != nil {
 		return err
 	}
+	if err := s.copyIndexes(f.applier.target, !stoppedAt.IsZero()); err != nil {
+		return err
+	}
 	if err := f.applier.inspectReported(); err != nil {
 		return err
 	}
@@ -282,7 +285,7 @@ func (f *follower) applyCommand(s *session, n *node, st *stream, words []string)
 			f.requestSnapshot(n, st, "a command that may be a renamed FLUSHALL or FLUSHDB")
 		} else if name == "SELECT" {
 			st.db = int(respclient.ToInt(words[1]))
-		} else {
+		} else if !dump.IsIndexCommand(name) {
 			return f.applyWrite(n, st, words)
 		}
 	}

@@ -25,6 +25,8 @@ func (s *session) summarize(store *target) (Result, error) {
 	r := s.ledger.summarize(s.store.now())
 	r.Replica = slices.ContainsFunc(s.source.nodes, (*node).isReplica)
 	r.Problems = []string{}
+	left, _ := s.source.describeLeftIndexes(&s.store) // the copy is complete even if the source has gone
+	s.noteOnce(left)
 	for _, line := range s.unapprovedLosses(r.LeftOut).Describe() {
 		r.Problems = append(r.Problems, "the store cannot hold "+line)
 	}

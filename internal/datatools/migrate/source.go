@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
@@ -41,6 +42,7 @@ type node struct {
 	inspected  time.Time
 	keyRanges  map[string]respcodec.Reply // COMMAND INFO of the commands that keysOf has seen
 
+	omitsReserved  bool           // see storeFacts.reservesKey
 	filterDefaults filterDefaults // zero until they are needed
 }
 
@@ -92,7 +94,7 @@ func (m *Migration) dialNode(ctx context.Context, addrs []string) (_ *node, firs
 	for _, e.Addr = range addrs {
 		c, err := m.dial(ctx, e, sourceSide)
 		if err == nil {
-			return &node{Conn: c, addr: e.Addr, keyRanges: map[string]respcodec.Reply{}}, nil
+			return &node{Conn: c, omitsReserved: m.store.reservesKey, addr: e.Addr, keyRanges: map[string]respcodec.Reply{}}, nil
 		}
 		if first == nil {
 			first = err
@@ -292,7 +294,11 @@ func (n *node) probeKey() string {
 	}
 }
 
+// owns reports whether a key is copied from this node.
 func (n *node) owns(key string) bool {
+	if n.omitsReserved && key == command.IndexesKey {
+		return false
+	}
 	return n.cluster == nil || int(n.cluster.owner[slotOf(key)]) == n.index
 }
 
@@ -315,6 +321,8 @@ func (n *node) doInDB(db int, add func(*respclient.Pipeline)) ([]respcodec.Reply
 	}
 	return replies[skip:], nil
 }
+
+func (n *node) isStore() bool { return n.info["executable"] == "router" }
 
 func (n *node) isReplica() bool {
 	return n.Hello.Field("role").Text == "replica" || n.info["role"] == "slave"

@@ -109,6 +109,7 @@ func (t *target) scan(visit func(db int, keys []string) error) error {
 				}
 				return err
 			})
+			keys = slices.DeleteFunc(keys, t.m.store.isReserved)
 			if err == nil && len(keys) > 0 {
 				err = visit(db, keys)
 			}
@@ -354,6 +355,7 @@ type storeFacts struct {
 	maxKey      int   // bytes
 	maxValue    int64 // bytes
 	anySize     bool  // connections send DS ANYSIZE
+	reservesKey bool  // see search_indexes.go
 	stringsOnly bool  // by Config.StringsOnly, or because the store is an old one
 	fieldExpiry bool  // it has HPEXPIRETIME
 	stamps      bool  // it runs DS STAMP in a script

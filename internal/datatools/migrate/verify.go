@@ -17,10 +17,12 @@ type Verification struct {
 	LeftOut     Groups `json:"left-out"`    // keys of the types that the Config says to skip
 	// Libraries names the function libraries that differ, or that only one side has.
 	Libraries []string `json:"different-libraries,omitempty"`
+	// Indexes names the search indexes of a source store that the store lacks, or defines differently.
+	Indexes []string `json:"different-indexes,omitempty"`
 }
 
 // Differs reports whether the two sides differ.
-func (v *Verification) Differs() bool { return len(v.Differences)+len(v.Libraries) > 0 }
+func (v *Verification) Differs() bool { return len(v.Differences)+len(v.Libraries)+len(v.Indexes) > 0 }
 
 // The kinds of difference.
 const (
@@ -82,6 +84,9 @@ func (m *Migration) Verify(ctx context.Context) (Verification, error) {
 		v.Differences.add(s.difference, k.String())
 	}
 	if err != nil {
+		return v.Verification, err
+	}
+	if v.Indexes, err = findDifferingIndexes(src, store); err != nil {
 		return v.Verification, err
 	}
 	inSource, inStore, err := compareLibraries(src, store)

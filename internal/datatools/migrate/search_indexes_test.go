@@ -1,0 +1,69 @@
+package migrate_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/embed"
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/test/require"
+)
+
+// changeIndexes runs a command on the reserved key, whether or not the server is a store.
+func (s *server) changeIndexes(name string, args ...any) {
+	conn := s.db(0).Conn()
+	defer conn.Close()
+	_ = conn.Do(s.t.Context(), "DS", "ANYSIZE")
+	require.NoError(s.t, conn.Do(s.t.Context(), append([]any{name, command.IndexesKey}, args...)...).Err())
+}
+
+func TestIndexesOfAnotherStoreAreCopied(t *testing.T) {
+	t.Parallel()
+	copyIndexes(t, startStore(t, embed.RouterConfig{}))
+}
+
+// A Redis has the definitions as an ordinary key if it has loaded a store's dump.
+func TestIndexesReturnFromRedis(t *testing.T) {
+	t.Parallel()
+	copyIndexes(t, startRedis(t).server, replicating)
+}
+
+func copyIndexes(t *testing.T, source *server, by ...method) {
+	store := startStore(t, embed.RouterConfig{})
+	store.changeIndexes("HSET", "own", "store's", "both", "store's")
+	source.changeIndexes("HSET", "kept", "source's", "dropped", "source's", "both", "source's")
+	source.fill(0, "k", 3)
+	m := newMigration(t, source.addr, store.addr, by...).start().awaitSync()
+	m.awaitNote(`keeps its own definition of the search index "both"`)
+	source.changeIndexes("HDEL", "dropped")
+	source.changeIndexes("HSET", "later", "source's")
+	require.Equal(t, m.cutOver().Keys, 3)
+	got := fmt.Sprint(store.db(0).HGetAll(t.Context(), command.IndexesKey).Val())
+	require.Equal(t, got, "map[both:store's kept:source's later:source's own:store's]")
+	v, err := m.Verify(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, fmt.Sprint(v.Equal, v.Differences, v.Indexes), "3 map[] [both]")
+}
+
+// Two renamed commands stand in for a search module. The reply to ROLE is a list that begins with "master", and
+// SPUBLISH is replicated without changing a key.
+func TestIndexesOfAModuleAreNamed(t *testing.T) { withEachMethod(t, testIndexesOfAModuleAreNamed) }
+
+func testIndexesOfAModuleAreNamed(t *testing.T, by method) {
+	source, store := startPair(t, "--rename-command", "ROLE", "FT._LIST", "--rename-command", "SPUBLISH", "FT._CREATEIFNX")
+	source.do(1, "SET %s v", command.IndexesKey)
+	m := newMigration(t, source.addr, store.addr, by)
+	plan := m.check()
+	assertTexts(t, plan.Problems)
+	assertTexts(t, plan.Warnings, `search indexes are left behind ("master"`, "in database 1 is left out")
+	m.startCopy().awaitSync()
+	source.do(0, "FT._CREATEIFNX index SCHEMA")
+	source.fill(0, "k", 3)
+	require.Equal(t, m.cutOver().Keys, 3)
+	m.notes.Range(func(note, _ any) bool {
+		require.Equal(t, strings.HasPrefix(note.(string), "search indexes are left behind"), true)
+		return true
+	})
+	m.awaitNote("left behind")
+}

@@ -277,6 +277,13 @@ func (c *Conn) fail(cause error) error {
 	return c.mu.err
 }
 
+// Err returns why the connection has failed, or nil while it works.
+func (c *Conn) Err() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.mu.err
+}
+
 // Close ends the connection and waits for its goroutines. It returns nil.
 func (c *Conn) Close() error {
 	_ = c.lose(net.ErrClosed)

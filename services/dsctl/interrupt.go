@@ -23,6 +23,8 @@ func gracePeriod(command string) time.Duration {
 		return 0
 	case "run": // an archiver uploads its last changes
 		return archive.DefaultStopTimeout + stopGrace
+	case "indexer": // it saves its rows; its router kills it sooner
+		return 30 * time.Second
 	case "dev": // a router and its servers take 10 s at most
 		return 30 * time.Second
 	}

@@ -1,0 +1,64 @@
+package control
+
+import (
+	"maps"
+	"slices"
+)
+
+const (
+	// maxBusyKeys bounds the transaction that reads the busy keys.
+	maxBusyKeys = 1024
+	// calmCuts is the number of cuts without a change after which a key is not busy any more.
+	calmCuts = 64
+)
+
+// BusyKeys holds the keys that were rewritten between a cut and their read. A read after the cut may never find
+// such a key in the cut's version, so it is read in a transaction that also places the cut.
+type BusyKeys struct {
+	keys  map[string]busyKey
+	bytes int64
+}
+
+type busyKey struct {
+	changedAt uint64 // the number of a cut
+	bytes     int64
+}
+
+// Add marks a key whose document has a size, unless the documents would then exceed maxBytes.
+func (b *BusyKeys) Add(key string, cut uint64, size, maxBytes int64) {
+	b.Remove(key)
+	if len(b.keys) == maxBusyKeys || b.bytes+size > maxBytes {
+		return
+	}
+	if b.keys == nil {
+		b.keys = map[string]busyKey{}
+	}
+	b.keys[key] = busyKey{changedAt: cut, bytes: size}
+	b.bytes += size
+}
+
+// Remove forgets a key.
+func (b *BusyKeys) Remove(key string) {
+	b.bytes -= b.keys[key].bytes
+	delete(b.keys, key)
+}
+
+// Clear forgets all keys.
+func (b *BusyKeys) Clear() { *b = BusyKeys{} }
+
+// Select forgets the keys that have calmed down, and returns the others for the transaction of a cut.
+func (b *BusyKeys) Select(cut uint64) []string {
+	for key, k := range b.keys {
+		if k.changedAt+calmCuts < cut {
+			b.Remove(key)
+		}
+	}
+	return slices.Sorted(maps.Keys(b.keys))
+}
+
+func (b *BusyKeys) noteChange(key string, cut uint64) {
+	if k, busy := b.keys[key]; busy {
+		k.changedAt = max(k.changedAt, cut)
+		b.keys[key] = k
+	}
+}

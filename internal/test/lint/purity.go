@@ -11,7 +11,7 @@ import (
 var pure = []string{
 	"internal/kv", "internal/command", "internal/coord", "internal/ops/health", "internal/router/raftcore",
 	"internal/server/replica", "internal/frontend/pubsub", "internal/frontend/resp", "internal/frontend/topology",
-	"internal/frontend/readindex", "internal/frontend/receipt",
+	"internal/frontend/readindex", "internal/frontend/receipt", "internal/datatools/search/engine",
 }
 
 // impure maps each import that pure packages must avoid to its alternative. An entry also covers
@@ -34,7 +34,11 @@ var impure = map[string]string{
 
 // pureLibraries are the external packages that pure packages may import. Raft gets its randomness from
 // crypto/rand.Reader, which the simulator replaces.
-var pureLibraries = []string{"go.etcd.io/raft/v3", "google.golang.org/protobuf/proto", "github.com/zeebo/xxh3"}
+var pureLibraries = []string{
+	"go.etcd.io/raft/v3", "google.golang.org/protobuf/proto", "github.com/zeebo/xxh3",
+	"github.com/RoaringBitmap/roaring/v2", "github.com/viterin/vek/vek32", "github.com/blevesearch/snowballstem",
+	"github.com/agnivade/levenshtein",
+}
 
 // purity finds goroutines, channels and impure imports in the pure packages.
 func purity(t *tree) (found []finding) {

@@ -1,310 +1,301 @@
 package engine
 
 import (
-	"fmt"
-	"math"
-	"strconv"
-	"strings"
+	"iter"
 
 	"github.com/RoaringBitmap/roaring/v2"
 
 	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/command/jsondoc"
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// index holds the indexed values of the documents, but not the documents.
-type index struct {
-	*schema
-	definition string
+// Version identifies the content of a key.
+type Version struct{ Seq, Checksum uint64 }
 
-	ids     map[string]uint32
-	rows    []row
-	free    []uint32
-	live    *roaring.Bitmap // the rows without a failure
-	columns []*column
-	words   int // of all texts
+// VersionOf returns the version of a record.
+func VersionOf(h kv.Head) Version { return Version{Seq: h.Version.Seq, Checksum: h.Checksum} }
 
-	failures    map[uint32]string // the documents that do not fit the schema
-	fieldExpiry map[uint32]int64  // when a hash changes without a write
+// Matches reports whether a record has this version. A document that was read without a version matches no record.
+func (v Version) Matches(h kv.Head) bool { return v.Seq != 0 && v == VersionOf(h) }
 
-	round uint32
+// Row names a key in the version that an index has.
+type Row struct {
+	Key     string
+	Version Version
 }
 
-type row struct {
-	key           string
-	seq, checksum uint64
-	expiry        int64
-	words, seen   uint32
+// Index holds a row for each document. The number of a row is that of its key in keys.
+type Index struct {
+	definition *Definition
+
+	keys     names
+	versions []Version
+	marks    []mark
+	// Each row is in one of these two sets. A failed row has no values, and matches no query.
+	indexed, failed *roaring.Bitmap
+	causes          lists[byte] // of the failures
+	lastFailed      uint32
+
+	columns []column          // by field
+	present []*roaring.Bitmap // by field; nil without INDEXMISSING
+
+	expiry      deadlines // of the keys
+	fieldExpiry deadlines // of the first field that expires in a hash
+
+	cells []cell // by field; empty between calls
 }
 
-func (r *row) isAt(h kv.Head) bool {
-	return r.seq == h.Version.Seq && r.checksum == h.Checksum && r.seq != 0
-}
-
-// column holds one field of all rows. Only the slices for its kind are used.
-type column struct {
-	*field
-	dictionary
-	present *roaring.Bitmap
-
-	texts   []string             // for sorting: the first tag, or the start of the text
-	first   []uint32             // 1 + the first term of a tag
-	rest    map[uint32][]uint32  // its other terms
-	tokens  [][]uint32           // the terms of a text, in order
-	numbers []float64            // the first number, or NaN
-	further map[uint32][]float64 // the other numbers, or the coordinates
-	vectors [][]float32
-}
+// mark is the state of a row in a comparison with a listing.
+type mark uint8
 
 const (
-	sortedTextBytes = 128
-	valueBreak      = math.MaxUint32 // in tokens, between the elements of an array
+	unused mark = iota
+	unconfirmed
+	confirmed
 )
 
-func newIndex(definition string, s *schema) *index {
-	x := &index{schema: s, definition: definition, ids: map[string]uint32{}, live: roaring.New(), failures: map[uint32]string{}, fieldExpiry: map[uint32]int64{}}
-	for _, f := range s.fields {
-		c := &column{field: f, present: roaring.New(), rest: map[uint32][]uint32{}, further: map[uint32][]float64{}}
-		if c.ids = map[string]uint32{}; f.kind == textKind && !f.has("NOSTEM") {
-			c.stems = map[string][]uint32{}
+// rowHeader is what a row has apart from its key and its values.
+type rowHeader struct {
+	version             Version
+	expiry, fieldExpiry int64
+	cause               string // not empty if the row has failed
+}
+
+// New returns an empty index.
+func New(d *Definition) *Index {
+	x := &Index{
+		definition: d,
+		keys:       newNames(),
+		indexed:    roaring.New(),
+		failed:     roaring.New(),
+		present:    make([]*roaring.Bitmap, len(d.fields)),
+		cells:      make([]cell, len(d.fields)),
+	}
+	for _, f := range d.fields {
+		x.columns = append(x.columns, newColumn(d, f))
+		if f.has(indexMissing) {
+			x.present[f.position] = roaring.New()
 		}
-		x.columns = append(x.columns, c)
 	}
 	return x
 }
 
-func (x *index) column(name string) *column {
-	for _, c := range x.columns {
-		if c.name == name {
-			return c
-		}
-	}
-	return nil
-}
+// Definition returns the definition that the index was made for.
+func (x *Index) Definition() *Definition { return x.definition }
 
-func (x *index) accepts(h kv.Head) bool {
-	return h.Kind == kv.Live && (x.json && h.Type == kv.TypeJSON || !x.json && h.Type.Visible() == kv.TypeHash)
-}
-
-// put replaces the row of a key. d is nil if the key holds no document.
-func (x *index) put(key string, d *command.Document) {
-	if id, known := x.ids[key]; known {
-		x.remove(id)
-	}
-	if d == nil || !x.accepts(d.Head) {
+// Put replaces the row of a key, and confirms it. If d is nil or has another type, it removes the row. As in Redis,
+// a document with a value that does not fit its field is a failure as a whole. Put keeps no reference to d.
+func (x *Index) Put(key string, d *command.Document) {
+	if d == nil || !x.definition.Accepts(d.Head) {
+		x.Remove(key)
 		return
 	}
-	id := x.newRow()
-	x.ids[key] = id
-	x.rows[id] = row{key: key, seq: d.Head.Version.Seq, checksum: d.Head.Checksum, expiry: d.Head.Expiry, seen: x.round}
-	if d.FieldExpiry != 0 {
-		x.fieldExpiry[id] = d.FieldExpiry
+	header := rowHeader{version: VersionOf(d.Head), expiry: d.Head.Expiry, fieldExpiry: d.FieldExpiry}
+	if err := x.definition.extract(x.cells, d); err != nil {
+		header.cause = err.Error()
 	}
-	for _, c := range x.columns {
-		if err := x.fill(c, id, d); err != nil {
-			x.failures[id] = fmt.Sprintf("%s: %v", c.name, err)
-			return
-		}
-	}
-	x.live.Add(id)
+	x.store([]byte(key), header)
 }
 
-func (x *index) newRow() (id uint32) {
-	if n := len(x.free); n > 0 {
-		id, x.free = x.free[n-1], x.free[:n-1]
-		return id
+// PutFailure replaces the row of a key with a failure, for a document that the caller can't read.
+func (x *Index) PutFailure(key string, h kv.Head, cause string) {
+	if cause == "" {
+		cause = "the document can't be read"
 	}
-	for _, c := range x.columns {
-		switch c.kind {
-		case tagKind:
-			c.texts, c.first = append(c.texts, ""), append(c.first, 0)
-		case textKind:
-			c.texts, c.tokens = append(c.texts, ""), append(c.tokens, nil)
-		case numericKind:
-			c.numbers = append(c.numbers, math.NaN())
-		case vectorKind:
-			c.vectors = append(c.vectors, nil)
-		}
-	}
-	x.rows = append(x.rows, row{})
-	return uint32(len(x.rows) - 1)
+	x.store([]byte(key), rowHeader{version: VersionOf(h), expiry: h.Expiry, cause: cause})
 }
 
-func (x *index) remove(id uint32) {
-	for _, c := range x.columns {
-		if !c.present.CheckedRemove(id) {
-			continue
-		}
-		for _, t := range c.termsOf(id) {
-			if t != valueBreak {
-				c.dictionary.remove(t, id)
-			}
-		}
-		delete(c.rest, id)
-		delete(c.further, id)
-		switch c.kind {
-		case tagKind:
-			c.texts[id], c.first[id] = "", 0
-		case textKind:
-			c.texts[id], c.tokens[id] = "", nil
-		case numericKind:
-			c.numbers[id] = math.NaN()
-		case vectorKind:
-			c.vectors[id] = nil
-		}
+// store replaces a row with the values in x.cells, and empties those.
+func (x *Index) store(key []byte, header rowHeader) {
+	row, added := x.keys.add(key)
+	if !added {
+		x.clearRow(row)
 	}
-	x.live.Remove(id)
-	delete(x.ids, x.rows[id].key)
-	delete(x.failures, id)
-	delete(x.fieldExpiry, id)
-	x.words -= int(x.rows[id].words)
-	x.rows[id], x.free = row{}, append(x.free, id)
-}
-
-func (c *column) termsOf(id uint32) []uint32 {
-	switch {
-	case c.kind == textKind:
-		return c.tokens[id]
-	case c.kind == tagKind && c.first[id] != 0:
-		return append(c.rest[id], c.first[id]-1)
-	}
-	return nil
-}
-
-// fill stores a document's values of one field.
-func (x *index) fill(c *column, id uint32, d *command.Document) error {
-	if !x.json {
-		for name, value := range d.Fields() {
-			if string(name) == c.source {
-				return x.addValue(c, id, value)
-			}
-		}
-		return nil
-	}
-	doc := jsondoc.Open(d.Content, new(jsondoc.Meter))
-	for n := range doc.Select(c.path) {
-		if err := x.addNode(c, id, &doc, n); err != nil {
-			return err
-		}
-	}
-	return doc.Err()
-}
-
-func (x *index) addNode(c *column, id uint32, doc *jsondoc.Doc, n jsondoc.Node) error {
-	switch kind := doc.Kind(n); {
-	case kind == jsondoc.Null:
-	case kind == jsondoc.Array && c.kind == vectorKind && doc.Text[n.At+1] != '[':
-		return c.addArray(id, doc, n)
-	case kind == jsondoc.Array:
-		c.present.Add(id)
-		for element := range doc.Children(n) {
-			if err := x.addNode(c, id, doc, element); err != nil {
-				return err
-			}
-		}
-	case kind == jsondoc.Number && c.kind == numericKind, kind == jsondoc.Boolean && c.kind == tagKind:
-		return x.addValue(c, id, doc.Value(n))
-	case kind == jsondoc.String && c.kind != numericKind && c.kind != vectorKind:
-		return x.addValue(c, id, doc.Unquote(doc.Value(n)))
-	default:
-		return fmt.Errorf("a JSON %v can't be indexed as %s", kind, c.kind)
-	}
-	return nil
-}
-
-func (c *column) addArray(id uint32, doc *jsondoc.Doc, array jsondoc.Node) error {
-	v := make([]float32, 0, c.dimension)
-	for element := range doc.Children(array) {
-		f, err := strconv.ParseFloat(string(doc.Value(element)), 32)
-		if err != nil {
-			return err
-		}
-		v = append(v, float32(f))
-	}
-	if len(v) != c.dimension {
-		return fmt.Errorf("the vector has %d elements instead of %d", len(v), c.dimension)
-	}
-	c.present.Add(id)
-	c.addVector(id, c.prepareVector(v))
-	return nil
-}
-
-func (c *column) addVector(id uint32, v []float32) {
-	if c.vectors[id] != nil {
-		v = append(c.vectors[id], v...)
-	}
-	c.vectors[id] = v
-}
-
-func (x *index) addValue(c *column, id uint32, value []byte) error {
-	switch c.present.Add(id); c.kind {
-	case vectorKind:
-		v, err := c.decodeVector(value)
-		c.addVector(id, v)
-		return err
-	case numericKind:
-		f, err := strconv.ParseFloat(string(value), 64)
-		if err != nil || math.IsNaN(f) {
-			return fmt.Errorf("Invalid numeric value: '%.40s'", value)
-		}
-		if math.IsNaN(c.numbers[id]) {
-			c.numbers[id] = f
-		} else {
-			c.further[id] = append(c.further[id], f)
-		}
-	case geoKind:
-		var longitude, latitude float64
-		if _, err := fmt.Sscan(strings.Replace(string(value), ",", " ", 1), &longitude, &latitude); err != nil {
-			return fmt.Errorf("Invalid geo string: '%.40s'", value)
-		}
-		c.further[id] = append(c.further[id], longitude, latitude)
-	case tagKind:
-		c.addTags(id, string(value))
-	case textKind:
-		x.addText(c, id, string(value))
-	}
-	return nil
-}
-
-func (c *column) addTags(id uint32, value string) {
-	tags := []string{value}
-	if c.separator != "" {
-		tags = strings.Split(value, c.separator)
-	}
-	for _, tag := range tags {
-		if tag = c.normalizeTag(tag); tag == "" && !c.has("INDEXEMPTY") {
-			continue
-		}
-		if t := c.add(tag, id); c.first[id] != 0 {
-			c.rest[id] = append(c.rest[id], t)
-		} else if c.first[id], c.texts[id] = t+1, value; value == tag {
-			c.texts[id] = c.terms[t].text // one copy for all rows
-		}
-	}
-}
-
-func (x *index) addText(c *column, id uint32, text string) {
-	if len(c.tokens[id]) > 0 {
-		c.tokens[id] = append(c.tokens[id], valueBreak)
+	*element(&x.versions, row) = header.version
+	*element(&x.marks, row) = confirmed
+	x.expiry.set(row, header.expiry)
+	x.fieldExpiry.set(row, header.fieldExpiry)
+	if header.cause == "" {
+		x.addValues(row)
 	} else {
-		c.texts[id] = strings.Clone(text[:min(len(text), sortedTextBytes)])
+		x.failed.Add(row)
+		x.causes.set(row, []byte(header.cause))
+		x.lastFailed = row
 	}
-	list := splitWords(text, x.stopwords)
-	if text == "" && c.has("INDEXEMPTY") {
-		list = []string{""}
+	for i := range x.cells {
+		x.cells[i].reset()
 	}
-	for _, word := range list {
-		c.tokens[id] = append(c.tokens[id], c.add(word, id))
-	}
-	x.rows[id].words, x.words = x.rows[id].words+uint32(len(list)), x.words+len(list)
 }
 
-// purge removes the rows that have expired. Queries do not depend on it.
-func (x *index) purge(now int64) {
-	for id := range x.rows {
-		if at := x.rows[id].expiry; at != 0 && at <= now {
-			x.remove(uint32(id))
+func (x *Index) addValues(row uint32) {
+	x.indexed.Add(row)
+	for i, c := range x.columns {
+		c.add(row, &x.cells[i])
+		if x.present[i] != nil && x.cells[i].present {
+			x.present[i].Add(row)
 		}
 	}
+}
+
+// clearRow removes the values or the failure of a row.
+func (x *Index) clearRow(row uint32) {
+	for i, c := range x.columns {
+		c.remove(row)
+		if x.present[i] != nil {
+			x.present[i].Remove(row)
+		}
+	}
+	x.indexed.Remove(row)
+	x.failed.Remove(row)
+	x.causes.clear(row)
+}
+
+// Remove removes the row of a key, if there is one.
+func (x *Index) Remove(key string) {
+	if row, found := x.keys.find([]byte(key)); found {
+		x.removeRow(row)
+	}
+}
+
+func (x *Index) removeRow(row uint32) {
+	x.clearRow(row)
+	x.expiry.set(row, 0)
+	x.fieldExpiry.set(row, 0)
+	x.marks[row] = unused
+	x.keys.remove(row)
+}
+
+func (x *Index) key(row uint32) string { return string(x.keys.text(row)) }
+
+func (x *Index) describeRow(row uint32) Row { return Row{Key: x.key(row), Version: x.versions[row]} }
+
+// Version returns the version of a key's row.
+func (x *Index) Version(key string) (v Version, found bool) {
+	row, found := x.keys.find([]byte(key))
+	if !found {
+		return Version{}, false
+	}
+	return x.versions[row], true
+}
+
+// Failed reports whether the row of a key is a failure.
+func (x *Index) Failed(key string) bool {
+	row, found := x.keys.find([]byte(key))
+	return found && x.failed.Contains(row)
+}
+
+// Keys iterates over the keys of all rows, also the failed and the expired ones.
+func (x *Index) Keys() iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for row, m := range x.marks {
+			if m != unused && !yield(x.key(uint32(row))) {
+				return
+			}
+		}
+	}
+}
+
+// BeginComparison makes all rows unconfirmed. The caller then passes a listing of the store to Confirm, puts the
+// documents that differ, and finds the deleted ones with Unconfirmed.
+func (x *Index) BeginComparison() {
+	for row, m := range x.marks {
+		if m == confirmed {
+			x.marks[row] = unconfirmed
+		}
+	}
+}
+
+// Confirm reports whether the row of a key has the version of a record, and if so, confirms the row.
+func (x *Index) Confirm(key string, h kv.Head) bool {
+	row, found := x.keys.find([]byte(key))
+	if !found || !x.versions[row].Matches(h) {
+		return false
+	}
+	x.marks[row] = confirmed
+	return true
+}
+
+// Unconfirmed returns the keys that were neither confirmed nor put since BeginComparison.
+func (x *Index) Unconfirmed() (keys []string) {
+	for row, m := range x.marks {
+		if m == unconfirmed {
+			keys = append(keys, x.key(uint32(row)))
+		}
+	}
+	return keys
+}
+
+// RemoveExpired frees up to limit rows whose keys have expired at now, in Unix milliseconds, and returns their number.
+// No later call may pass an earlier time. Results are the same whether or not it is called.
+func (x *Index) RemoveExpired(now int64, limit int) (removed int) {
+	for ; removed < limit && len(x.expiry.queue) > 0 && x.expiry.queue[0].at <= now; removed++ {
+		x.removeRow(x.expiry.queue[0].row)
+	}
+	return removed
+}
+
+// ExpiredFields returns the hashes of which a field has expired at now, unless the key has too. They have changed
+// without a write, so the caller must put them again before it searches at that time.
+func (x *Index) ExpiredFields(now int64) (rows []Row) {
+	for _, row := range x.fieldExpiry.appendDue(nil, now) {
+		if expiry := x.expiry.get(row); expiry == 0 || expiry > now {
+			rows = append(rows, x.describeRow(row))
+		}
+	}
+	return rows
+}
+
+// withoutExpired returns the rows of a set whose keys are live at now. It may return the set itself.
+func (x *Index) withoutExpired(rows *roaring.Bitmap, now int64) *roaring.Bitmap {
+	due := x.expiry.appendDue(nil, now)
+	if len(due) == 0 {
+		return rows
+	}
+	return roaring.AndNot(rows, roaring.BitmapOf(due...))
+}
+
+// Memory returns the bytes of heap that the index needs, without garbage. Its cost does not depend on the rows.
+func (x *Index) Memory() int64 {
+	const fieldBytes = 512 // of an empty column
+	bitmap := len(x.marks) / 8
+	n := x.keys.memory() + sliceBytes(x.versions) + sliceBytes(x.marks) + bitmap + x.causes.memory()
+	n += x.expiry.memory() + x.fieldExpiry.memory()
+	for i, c := range x.columns {
+		n += fieldBytes + c.memory()
+		if x.present[i] != nil {
+			n += bitmap
+		}
+	}
+	return int64(n)
+}
+
+// Stats describes the rows of an index, including those that have expired and are not yet removed.
+type Stats struct {
+	Documents int // without the failures
+	Failures  int
+	Terms     int   // the distinct words of each text field
+	Memory    int64 // bytes
+	// These describe one failure, preferably the latest. They are empty if there is none.
+	LastFailure, LastFailedKey string
+}
+
+// Stats returns the statistics of the index.
+func (x *Index) Stats() Stats { return x.countRows(x.indexed, x.failed) }
+
+func (x *Index) countRows(indexed, failed *roaring.Bitmap) Stats {
+	s := Stats{Documents: int(indexed.GetCardinality()), Failures: int(failed.GetCardinality()), Memory: x.Memory()}
+	for _, c := range x.columns {
+		if text, ok := c.(*textColumn); ok {
+			s.Terms += text.dictionary.terms.count
+		}
+	}
+	if s.Failures > 0 {
+		row := x.lastFailed
+		if !failed.Contains(row) {
+			row = failed.Maximum()
+		}
+		s.LastFailure = string(x.causes.get(row))
+		s.LastFailedKey = x.key(row)
+	}
+	return s
 }

@@ -1,114 +1,184 @@
 package engine
 
 import (
+	"cmp"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/RoaringBitmap/roaring/v2"
-	"github.com/agnivade/levenshtein"
 
 	"github.com/distributedstorage/ds/internal/command/geo"
-	"github.com/distributedstorage/ds/internal/command/spec"
 )
 
-var infinity = math.Inf(1)
-
-// evaluation is one run of a query on the rows.
+// evaluation is one run of a query. It holds everything that the run modifies.
 type evaluation struct {
-	*index
-	verbatim  bool
-	scored    []scoredWord
-	distances map[string]map[uint32]float64 // by alias
+	budget
+	index   *Index
+	live    *roaring.Bitmap // the indexed rows that have not expired
+	scratch []float32
 }
 
-// scoredWord is a word of the query in one field, with all its forms.
-type scoredWord struct {
-	*column
-	ids    []uint32
-	weight float64
+func (e *evaluation) text(f *field) *textColumn { return e.index.columns[f.position].(*textColumn) }
+
+func (e *evaluation) dictionary(f *field) *dictionary {
+	if f.kind == tagField {
+		return &e.index.columns[f.position].(*tagColumn).dictionary
+	}
+	return &e.text(f).dictionary
 }
 
 // match returns the rows among within that match. It does not modify within, but may return it.
-func (e *evaluation) match(n *node, within *roaring.Bitmap, weight float64) *roaring.Bitmap {
-	found := roaring.New()
-	if n == nil {
-		return found
+func (e *evaluation) match(n *node, within *roaring.Bitmap) *roaring.Bitmap {
+	if within.IsEmpty() || n.isUnindexed() || !e.spend(bitmapCost) {
+		return roaring.New()
 	}
-	switch weight *= n.weight; n.kind {
-	case allNode:
-		return within
-	case optionalNode:
-		e.match(n.children[0], within, weight)
-		return within
+	switch n.kind {
 	case andNode:
-		for _, child := range n.children {
-			within = e.match(child, within, weight)
-		}
-		return within
+		return e.keepClose(n, e.matchAll(n.children, within))
 	case orNode:
+		found := roaring.New()
 		for _, child := range n.children {
-			found.Or(e.match(child, within, weight))
+			found.Or(e.match(child, within))
 		}
 		return found
 	case notNode:
-		return roaring.AndNot(within, e.match(n.children[0], within, 0))
+		return roaring.AndNot(within, e.match(n.children[0], within))
+	case missingNode:
+		return roaring.AndNot(within, e.index.present[n.fields[0].position])
+	case tagNode, wordNode:
+		return e.matchTerms(n, within)
+	case phraseNode:
+		return e.matchPhrase(n, e.matchAll(n.children, within))
+	case rangeNode:
+		return e.matchRange(n, within)
+	case geoNode:
+		return e.matchCircle(n, within)
+	case vectorNode:
+		return e.filter(within, func(row uint32) bool { return !math.IsNaN(e.distance(n.vector, row)) })
 	}
-	for _, c := range n.columns {
-		if !c.has("NOINDEX") {
-			found.Or(e.matchColumn(n, c, within, weight))
+	return within
+}
+
+// matchAll evaluates an intersection. It begins with the nodes that leave the fewest rows for the others.
+func (e *evaluation) matchAll(nodes []*node, within *roaring.Bitmap) *roaring.Bitmap {
+	type step struct {
+		node *node
+		rows int
+	}
+	steps := make([]step, len(nodes))
+	for i, n := range nodes {
+		steps[i] = step{n, e.estimate(n)}
+	}
+	slices.SortFunc(steps, func(a, b step) int {
+		return cmp.Or(cmp.Compare(a.rows, b.rows), cmp.Compare(a.node.kind, b.node.kind))
+	})
+	for _, s := range steps {
+		within = e.match(s.node, within)
+	}
+	return within
+}
+
+// estimate returns an upper bound of the rows that match, as far as it is known without a scan.
+func (e *evaluation) estimate(n *node) (rows int) {
+	unknown := len(e.index.marks)
+	if !e.spend(termCost) {
+		return unknown
+	}
+	switch n.kind {
+	case andNode, phraseNode:
+		rows = unknown
+		for _, child := range n.children {
+			rows = min(rows, e.estimate(child))
+		}
+	case orNode:
+		for _, child := range n.children {
+			rows += e.estimate(child)
+		}
+	case tagNode, wordNode:
+		if slices.ContainsFunc(n.patterns, func(p pattern) bool { return p.kind != exactPattern }) {
+			return unknown
+		}
+		for _, f := range n.fields {
+			for _, term := range e.expand(n, f) {
+				rows += int(e.dictionary(f).postings[term].count)
+			}
+		}
+	default:
+		return unknown
+	}
+	return min(rows, unknown)
+}
+
+// expand returns the terms of one field that a word or a list of tags selects, in ascending order.
+func (e *evaluation) expand(n *node, f *field) (terms []uint32) {
+	for i := range n.patterns {
+		terms = append(terms, n.patterns[i].expand(e.dictionary(f), &e.budget)...)
+		if len(terms) > 2*len(e.dictionary(f).postings) { // many patterns may select the same terms
+			terms = sortDistinct(terms)
+		}
+	}
+	return sortDistinct(terms)
+}
+
+func sortDistinct(terms []uint32) []uint32 {
+	slices.Sort(terms)
+	return slices.Compact(terms)
+}
+
+func (e *evaluation) matchTerms(n *node, within *roaring.Bitmap) *roaring.Bitmap {
+	found := roaring.New()
+	for _, f := range n.fields {
+		e.dictionary(f).collectRows(found, e.expand(n, f), within, &e.budget)
+	}
+	return found
+}
+
+// matchPhrase returns the candidates that have the words of a phrase one after the other, in one value of one field.
+func (e *evaluation) matchPhrase(n *node, candidates *roaring.Bitmap) *roaring.Bitmap {
+	found := roaring.New()
+	for _, f := range n.fields {
+		var phrase []uint32
+		for _, word := range n.children {
+			phrase = append(phrase, e.expand(word, f)...)
+		}
+		if e.err != nil {
+			break
+		}
+		if len(phrase) == len(n.children) {
+			tokens := &e.text(f).tokens
+			found.Or(e.filter(candidates, func(row uint32) bool { return e.hasSequence(tokens.get(row), phrase) }))
 		}
 	}
 	return found
 }
 
-func (e *evaluation) matchColumn(n *node, c *column, within *roaring.Bitmap, weight float64) *roaring.Bitmap {
-	switch n.kind {
-	case missingNode:
-		return roaring.AndNot(within, c.present)
-	case tagNode:
-		var ids []uint32
-		for _, p := range n.patterns {
-			ids = append(ids, e.expand(c, p)...)
-		}
-		return c.dictionary.rows(ids, within)
-	case rangeNode:
-		return filter(within, func(id uint32) bool {
-			return n.includes(c.numbers[id]) || len(c.further) > 0 && slices.ContainsFunc(c.further[id], n.includes)
-		})
-	case geoNode:
-		return filter(within, func(id uint32) bool {
-			for at := range slices.Chunk(c.further[id], 2) {
-				if geo.Distance(n.center, geo.Point{Longitude: at[0], Latitude: at[1]}) <= n.high.value {
-					return true
-				}
-			}
-			return false
-		})
-	case vectorNode:
-		distances, scratch := map[uint32]float64{}, make([]float32, len(n.vector))
-		e.distances[n.alias] = distances
-		return filter(within, func(id uint32) bool {
-			d := c.distance(c.vectors[id], n.vector, scratch)
-			if d <= n.high.value {
-				distances[id] = d
-			}
-			return d <= n.high.value
-		})
-	}
-	var phrase []uint32
-	for _, p := range n.patterns {
-		ids := e.expand(c, p)
-		if within, phrase = c.dictionary.rows(ids, within), append(phrase, ids...); weight > 0 {
-			e.scored = append(e.scored, scoredWord{c, ids, weight * c.weight})
+func (e *evaluation) hasSequence(tokens, phrase []uint32) bool {
+	e.spend(len(tokens))
+	for ; len(tokens) >= len(phrase); tokens = tokens[1:] {
+		if tokens[0] == phrase[0] && (!e.spend(len(phrase)) || slices.Equal(tokens[:len(phrase)], phrase)) {
+			return true
 		}
 	}
-	if len(n.patterns) == 1 {
-		return within
-	}
-	return filter(within, func(id uint32) bool {
-		for rest := c.tokens[id]; len(rest) >= len(phrase); rest = rest[1:] {
-			if slices.Equal(rest[:len(phrase)], phrase) {
+	return false
+}
+
+func (e *evaluation) matchRange(n *node, within *roaring.Bitmap) *roaring.Bitmap {
+	c := e.index.columns[n.fields[0].position].(*numericColumn)
+	return e.filter(within, func(row uint32) bool {
+		if n.interval.contains(c.first(row)) {
+			return true
+		}
+		further := c.further.get(row)
+		return len(further) > 0 && e.spend(len(further)) && slices.ContainsFunc(further, n.interval.contains)
+	})
+}
+
+func (e *evaluation) matchCircle(n *node, within *roaring.Bitmap) *roaring.Bitmap {
+	const distanceCost = 80
+	c := e.index.columns[n.fields[0].position].(*geoColumn)
+	return e.filter(within, func(row uint32) bool {
+		for points := c.points.get(row); len(points) > 0 && e.spend(distanceCost); points = points[2:] {
+			if geo.Distance(n.circle.center, geo.Point{Longitude: points[0], Latitude: points[1]}) <= n.circle.meters {
 				return true
 			}
 		}
@@ -116,73 +186,42 @@ func (e *evaluation) matchColumn(n *node, c *column, within *roaring.Bitmap, wei
 	})
 }
 
-func (n *node) includes(f float64) bool {
-	return (f > n.low.value || f == n.low.value && !n.low.open) && (f < n.high.value || f == n.high.value && !n.high.open)
+// distance returns the distance of a row, or NaN if the row has no vector within the clause's radius.
+func (e *evaluation) distance(c *vectorClause, row uint32) float64 {
+	vectors := e.index.columns[c.field.position].(*vectorColumn).get(row)
+	if len(vectors) == 0 || !e.spend(len(vectors)/4) {
+		return math.NaN()
+	}
+	if len(e.scratch) != len(c.target) {
+		e.scratch = make([]float32, len(c.target))
+	}
+	if d := c.field.space.distance(vectors, c.target, e.scratch); d <= c.radius {
+		return d
+	}
+	return math.NaN()
 }
 
-func filter(within *roaring.Bitmap, keep func(uint32) bool) *roaring.Bitmap {
-	found := roaring.New()
-	within.Iterate(func(id uint32) bool {
-		if keep(id) {
-			found.Add(id)
-		}
-		return true
+// visit passes the rows of a set to use in ascending order, until the search must stop.
+func (e *evaluation) visit(rows *roaring.Bitmap, use func(row uint32)) {
+	rows.Iterate(func(row uint32) bool {
+		use(row)
+		return e.spend(rowCost)
 	})
+}
+
+func (e *evaluation) filter(within *roaring.Bitmap, keep func(row uint32) bool) *roaring.Bitmap {
+	const batchRows = 1024
+	found := roaring.New()
+	var batch []uint32
+	e.visit(within, func(row uint32) {
+		if keep(row) {
+			batch = append(batch, row)
+		}
+		if len(batch) == batchRows {
+			found.AddMany(batch)
+			batch = batch[:0]
+		}
+	})
+	found.AddMany(batch)
 	return found
-}
-
-// expand returns all terms that a pattern selects. There is no limit, which would drop results silently.
-func (e *evaluation) expand(c *column, p pattern) (ids []uint32) {
-	if !p.prefix && !p.suffix && !p.glob && p.edits == 0 {
-		if c.stems != nil && !p.unstemmed && !e.verbatim {
-			return c.stems[stem(p.text)]
-		} else if id, known := c.ids[p.text]; known {
-			return []uint32{id}
-		}
-		return nil
-	}
-	for id := range c.terms {
-		if text := c.terms[id].text; text != "" && p.matches(text) {
-			ids = append(ids, uint32(id))
-		}
-	}
-	return ids
-}
-
-func (p *pattern) matches(text string) bool {
-	switch {
-	case p.glob:
-		matches, _ := spec.Match([]byte(strings.ReplaceAll(p.text, "[", `\[`)), []byte(text))
-		return matches
-	case p.edits > 0:
-		return max(len(text)-len(p.text), len(p.text)-len(text)) <= 4*p.edits && levenshtein.ComputeDistance(p.text, text) <= p.edits
-	case p.prefix && p.suffix:
-		return strings.Contains(text, p.text)
-	case p.prefix:
-		return strings.HasPrefix(text, p.text)
-	}
-	return strings.HasSuffix(text, p.text)
-}
-
-// addScores adds BM25, with Redis' parameters, to the hits.
-func (e *evaluation) addScores(hits []hit) {
-	const k1, b = 1.2, 0.75
-	documents := float64(e.live.GetCardinality())
-	for _, w := range e.scored {
-		rarity := map[uint32]float64{}
-		for _, id := range w.ids {
-			with := float64(w.terms[id].count())
-			rarity[id] = math.Log(1 + (documents-with+0.5)/(with+0.5))
-		}
-		for i := range hits {
-			var frequency, idf float64
-			for _, t := range w.tokens[hits[i].id] {
-				if len(w.ids) > 8 && rarity[t] > 0 || len(w.ids) <= 8 && slices.Contains(w.ids, t) {
-					frequency, idf = frequency+1, max(idf, rarity[t])
-				}
-			}
-			length := float64(e.rows[hits[i].id].words) * documents / float64(max(e.words, 1))
-			hits[i].score += w.weight * idf * frequency * (k1 + 1) / (frequency + k1*(1-b+b*length))
-		}
-	}
 }

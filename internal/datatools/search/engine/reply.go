@@ -1,119 +1,214 @@
 package engine
 
 import (
-	"cmp"
-	"strconv"
-	"strings"
+	"math"
+	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/transport/respcodec"
+	"github.com/distributedstorage/ds/internal/command/jsondoc"
 )
 
-// reply encodes RESP2 or RESP3.
-type reply struct {
-	b     []byte
-	resp3 bool
+// NeedsDocuments reports whether the reply shows anything that only the documents have.
+func (r *Result) NeedsDocuments() bool {
+	q := r.query
+	readsDocument := func(out output) bool { return out.yield == fromDocument }
+	return !q.noContent && (q.allHashFields || slices.ContainsFunc(q.outputs, readsDocument))
 }
 
-var oneLine = strings.NewReplacer("\r", " ", "\n", " ")
-
-func (r *reply) line(kind byte, text string) *reply {
-	r.b = append(append(append(r.b, kind), oneLine.Replace(text)...), "\r\n"...)
-	return r
-}
-
-func (r *reply) header(kind byte, n int) *reply {
-	r.b = respcodec.AppendHeader(r.b, kind, int64(n))
-	return r
-}
-
-func (r *reply) texts(list ...string) *reply {
-	r.b = respcodec.AppendBulks(r.b, list...)
-	return r
-}
-
-func (r *reply) text(s string) *reply     { return r.texts(s) }
-func (r *reply) status(s string) *reply   { return r.line('+', s) }
-func (r *reply) integer(n int) *reply     { return r.header(':', n) }
-func (r *reply) array(n int) *reply       { return r.header('*', n) }
-func (r *reply) list(all []string) *reply { return r.array(len(all)).texts(all...) }
-
-func (r *reply) pairs(n int) *reply {
-	if r.resp3 {
-		return r.header('%', n)
+// AppendReply appends the reply of FT.SEARCH. If NeedsDocuments is true, documents must have one for each hit, in the
+// hit's version. If the reply would exceed maxBytes, AppendReply returns b and ErrReplyTooLarge.
+func (r *Result) AppendReply(b []byte, resp3 bool, documents []*command.Document, maxBytes int) ([]byte, error) {
+	if !r.NeedsDocuments() {
+		documents = nil
+	} else if len(documents) != len(r.Hits) || slices.Contains(documents, nil) {
+		return b, errorf("ERR a hit lacks its document")
 	}
-	return r.array(2 * n)
-}
-
-// label names the next value in RESP3 only.
-func (r *reply) label(name string) *reply {
-	if r.resp3 {
-		r.status(name)
+	w := newReplyWriter(r.query, writer{b: b, resp3: resp3}, maxBytes)
+	w.begin(r)
+	for i := 0; i < len(r.Hits) && w.err == nil; i++ {
+		w.appendHit(&r.Hits[i], elementOrZero(documents, uint32(i)))
 	}
-	return r
-}
-
-func (r *reply) double(f float64) *reply {
-	if r.resp3 {
-		return r.line(',', strconv.FormatFloat(f, 'g', -1, 64))
+	w.end(r)
+	if w.err != nil {
+		return b, w.err
 	}
-	return r.text(strconv.FormatFloat(f, 'g', -1, 64))
+	return w.b, nil
 }
 
-// describe encodes FT.INFO. RedisVL reads the definition and the attributes by position.
-func (x *index) describe(out *reply, name string) {
-	out.pairs(10+int(command.BoolToInt(x.ownStops))).texts("index_name", name, "index_options").array(0)
-	out.text("index_definition").pairs(3).texts("key_type", map[bool]string{true: "JSON", false: "HASH"}[x.json], "prefixes")
-	out.list(x.prefixes).text("default_score").double(1).text("attributes").array(len(x.fields))
-	terms, failure, failedKey := 0, "N/A", "N/A"
-	for _, c := range x.columns {
-		c.describe(out)
-		if c.kind == textKind {
-			terms += len(c.ids)
+type replyWriter struct {
+	writer
+	query    *Query
+	paths    []jsondoc.Path // for each output
+	start    int            // of the reply in b
+	maxBytes int
+	content  writer // of the current hit
+	fields   int    // in content
+	err      error
+}
+
+func newReplyWriter(q *Query, out writer, maxBytes int) *replyWriter {
+	w := &replyWriter{writer: out, query: q, start: len(out.b), maxBytes: maxBytes}
+	w.paths = make([]jsondoc.Path, len(q.outputs))
+	for i, out := range q.outputs {
+		if q.definition.json && out.yield == fromDocument {
+			w.paths[i], _ = jsondoc.ParsePath([]byte(out.source), new(jsondoc.Meter)) // it was checked before
 		}
 	}
-	for id, text := range x.failures {
-		failure, failedKey = text, x.rows[id].key
-		break
-	}
-	out.text("num_docs").integer(int(x.live.GetCardinality())).text("num_terms").integer(terms)
-	out.text("hash_indexing_failures").integer(len(x.failures))
-	out.text("indexing").integer(0).text("percent_indexed").double(1)
-	if x.ownStops {
-		out.text("stopwords_list").list(x.stopwords)
-	}
-	out.text("Index Errors").pairs(3).text("indexing failures").integer(len(x.failures))
-	out.texts("last indexing error", failure, "last indexing error key", failedKey)
+	return w
 }
 
-func (f *field) describe(out *reply) {
-	var rest reply
-	n := 3
-	switch rest.resp3 = out.resp3; f.kind {
-	case tagKind:
-		n++
-		rest.texts("SEPARATOR", f.separator)
-	case textKind:
-		n++
-		rest.text("WEIGHT").double(f.weight)
-	case vectorKind:
-		n += 4
-		rest.texts("algorithm", f.algorithm, "data_type", f.element, "dim").integer(f.dimension).texts("distance_metric", f.metric)
-		if f.algorithm == "HNSW" {
-			m, _ := strconv.Atoi(cmp.Or(f.tuning["M"], "16"))
-			ef, _ := strconv.Atoi(cmp.Or(f.tuning["EF_CONSTRUCTION"], "200"))
-			n += 2
-			rest.text("M").integer(m).text("ef_construction").integer(ef)
+// reserve reports whether the reply has room for more bytes. Otherwise the reply fails.
+func (w *replyWriter) reserve(bytes int) bool {
+	if w.err == nil && len(w.b)-w.start+len(w.content.b)+bytes > w.maxBytes {
+		w.err = ErrReplyTooLarge
+	}
+	return w.err == nil
+}
+
+// countHitParts returns the number of values that each hit has in RESP2.
+func (q *Query) countHitParts() int {
+	return int(1 + command.BoolToInt(q.withScores) + command.BoolToInt(q.withSortKeys) + command.BoolToInt(!q.noContent))
+}
+
+func (w *replyWriter) begin(r *Result) {
+	if !w.resp3 {
+		w.array(1 + len(r.Hits)*w.query.countHitParts())
+		w.integer(r.Total)
+		return
+	}
+	w.pairs(5)
+	w.status("attributes")
+	w.array(0)
+	w.status("format")
+	w.status("STRING")
+	w.status("results")
+	w.array(len(r.Hits))
+}
+
+func (w *replyWriter) end(r *Result) {
+	if w.resp3 {
+		w.status("total_results")
+		w.integer(r.Total)
+		w.status("warning")
+		w.array(0)
+	}
+	w.reserve(0)
+}
+
+func (w *replyWriter) appendHit(h *Hit, d *command.Document) {
+	q := w.query
+	if w.resp3 {
+		w.pairs(q.countHitParts() + 1)
+	}
+	w.label("id")
+	w.texts(h.Key)
+	if q.withScores {
+		w.label("score")
+		w.double(h.Score)
+	}
+	if q.withSortKeys {
+		w.label("sortkey")
+		if h.sortKey == "" {
+			w.null()
+		} else {
+			w.texts(h.sortKey)
 		}
 	}
-	if out.resp3 {
-		out.pairs(n + 1)
-	} else {
-		out.array(2*n + len(f.flags))
+	if !q.noContent {
+		w.label("extra_attributes")
+		w.appendContent(h, d)
 	}
-	out.texts("identifier", f.source, "attribute", f.name, "type", f.kind)
-	if out.b = append(out.b, rest.b...); out.resp3 {
-		out.text("flags").array(len(f.flags))
+	if w.resp3 {
+		w.status("values")
+		w.array(0)
 	}
-	out.texts(f.flags...)
+	w.reserve(0)
+}
+
+// appendContent appends the map of a hit's fields. It omits those that the hit lacks.
+func (w *replyWriter) appendContent(h *Hit, d *command.Document) {
+	const distanceDigits = 12 // as in Redis
+	q := w.query
+	for i, out := range q.outputs {
+		switch {
+		case w.err != nil:
+			return
+		case out.yield == fromDocument && q.definition.json:
+			w.addMatches(out.name, w.paths[i], d)
+		case out.yield == fromDocument:
+			w.addHashField(out, d)
+		case !math.IsNaN(h.distances[out.yield]):
+			w.addField([]byte(out.name), []byte(formatNumber(h.distances[out.yield], distanceDigits)))
+		}
+	}
+	if q.allHashFields {
+		for name, value := range d.Fields() {
+			if !q.hasOutput(string(name)) {
+				w.addField(name, value)
+			}
+		}
+	}
+	w.pairs(w.fields)
+	w.b = append(w.b, w.content.b...)
+	w.content.b = w.content.b[:0]
+	w.fields = 0
+}
+
+func (w *replyWriter) addField(name, value []byte) {
+	if w.reserve(len(name) + len(value)) {
+		w.content.bytes(name)
+		w.content.bytes(value)
+		w.fields++
+	}
+}
+
+func (w *replyWriter) addHashField(out output, d *command.Document) {
+	for name, value := range d.Fields() {
+		if string(name) == out.source {
+			w.addField([]byte(out.name), value)
+			return
+		}
+	}
+}
+
+// addMatches adds the first match of a path as a plain value, or from dialect 3 on, all of them as a JSON array.
+func (w *replyWriter) addMatches(name string, path jsondoc.Path, d *command.Document) {
+	doc := jsondoc.Open(d.Content, new(jsondoc.Meter))
+	if w.query.multiValued {
+		w.addAllMatches(name, path, &doc)
+	} else if n, found := doc.First(path); found && doc.Kind(n) != jsondoc.Null {
+		w.addField([]byte(name), plainValue(&doc, n))
+	}
+	if err := doc.Err(); err != nil {
+		w.err = errorf("ERR RETURN %s: %v", name, err)
+	}
+}
+
+func (w *replyWriter) addAllMatches(name string, path jsondoc.Path, doc *jsondoc.Doc) {
+	array := []byte{'['}
+	for n := range doc.Select(path) {
+		value := doc.Value(n)
+		if !w.reserve(len(array) + len(value)) {
+			return
+		}
+		array = append(append(array, value...), ',')
+	}
+	if len(array) > 1 {
+		array[len(array)-1] = ']'
+		w.addField([]byte(name), array)
+	}
+}
+
+// plainValue returns a string without its quotes, a boolean as 0 or 1, and anything else as JSON.
+func plainValue(doc *jsondoc.Doc, n jsondoc.Node) []byte {
+	value := doc.Value(n)
+	switch {
+	case doc.Kind(n) == jsondoc.String:
+		return doc.Unquote(value)
+	case string(value) == "true":
+		return []byte("1")
+	case string(value) == "false":
+		return []byte("0")
+	}
+	return value
 }

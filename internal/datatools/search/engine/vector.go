@@ -2,56 +2,142 @@ package engine
 
 import (
 	"encoding/binary"
-	"fmt"
+	"errors"
 	"math"
+	"slices"
 
 	"github.com/viterin/vek/vek32"
 )
 
-// decodeVector converts a blob of the field's element type.
-func (f *field) decodeVector(b []byte) ([]float32, error) {
-	size, le := elementBytes[f.element], binary.LittleEndian
-	if len(b) != size*f.dimension {
-		return nil, fmt.Errorf("vector blob size (%d) does not match index's expected size (%d)", len(b), size*f.dimension)
+// vectorSpace describes the vectors of a field. All elements are stored as float32, whatever their type.
+type vectorSpace struct {
+	element   string
+	dimension int
+	metric    string
+
+	// FT.INFO shows these. They have no effect, because every search is exact.
+	algorithm      string
+	edges          int
+	efConstruction int
+}
+
+type elementType struct {
+	size   int
+	decode func(b []byte) float32
+}
+
+var little = binary.LittleEndian
+
+var elementTypes = map[string]elementType{
+	"FLOAT32":  {4, func(b []byte) float32 { return math.Float32frombits(little.Uint32(b)) }},
+	"FLOAT64":  {8, func(b []byte) float32 { return float32(math.Float64frombits(little.Uint64(b))) }},
+	"FLOAT16":  {2, decodeFloat16},
+	"BFLOAT16": {2, func(b []byte) float32 { return math.Float32frombits(uint32(little.Uint16(b)) << 16) }},
+	"INT8":     {1, func(b []byte) float32 { return float32(int8(b[0])) }},
+	"UINT8":    {1, func(b []byte) float32 { return float32(b[0]) }},
+}
+
+func decodeFloat16(b []byte) float32 {
+	const sign, exponent = 0x8000, 0x7c00
+	half := uint32(little.Uint16(b))
+	if half&exponent == exponent {
+		return float32(math.NaN())
 	}
-	v := make([]float32, f.dimension)
-	for i := range v {
-		switch e := b[i*size:]; f.element {
-		case "FLOAT32":
-			v[i] = math.Float32frombits(le.Uint32(e))
-		case "FLOAT64":
-			v[i] = float32(math.Float64frombits(le.Uint64(e)))
-		case "BFLOAT16":
-			v[i] = math.Float32frombits(uint32(le.Uint16(e)) << 16)
-		case "FLOAT16":
-			half := uint32(le.Uint16(e))
-			v[i] = math.Float32frombits(half&0x8000<<16|half&0x7fff<<13) * 0x1p112
-		case "INT8":
-			v[i] = float32(int8(e[0]))
-		default:
-			v[i] = float32(e[0])
+	// The factor is the difference between the biases of the two exponents. It also gets subnormal numbers right.
+	return math.Float32frombits((half&sign)<<16|(half&^sign)<<13) * 0x1p112
+}
+
+// parseVectorSpace reads the arguments after VECTOR.
+func parseVectorSpace(a *arguments, name string) vectorSpace {
+	s := vectorSpace{algorithm: a.nextKeyword("vector similarity algorithm"), edges: 16, efConstruction: 200}
+	if s.algorithm != "FLAT" && s.algorithm != "HNSW" {
+		a.fail("Bad arguments for vector similarity algorithm: `%s` is neither FLAT nor HNSW", s.algorithm)
+	}
+	options := &arguments{rest: a.nextList("vector similarity number of parameters")}
+	for options.more() {
+		s.parseOption(options)
+	}
+	a.adopt(options.err)
+
+	const bad = "Bad arguments for vector similarity index `%s`: "
+	switch {
+	case elementTypes[s.element].size == 0:
+		a.fail(bad+"TYPE must be FLOAT32, FLOAT64, FLOAT16, BFLOAT16, INT8 or UINT8", name)
+	case s.dimension < 1 || s.dimension > maxDimension:
+		a.fail(bad+"DIM must be between 1 and %d", name, maxDimension)
+	case s.metric != "L2" && s.metric != "IP" && s.metric != "COSINE":
+		a.fail(bad+"DISTANCE_METRIC must be L2, IP or COSINE", name)
+	}
+	return s
+}
+
+func (s *vectorSpace) parseOption(a *arguments) {
+	option := a.nextKeyword("VECTOR")
+	switch option {
+	case "TYPE":
+		s.element = a.nextKeyword(option)
+	case "DIM":
+		s.dimension = a.nextCount(option)
+	case "DISTANCE_METRIC":
+		s.metric = a.nextKeyword(option)
+	case "M":
+		s.edges = a.nextCount(option)
+	case "EF_CONSTRUCTION":
+		s.efConstruction = a.nextCount(option)
+	case "INITIAL_CAP", "BLOCK_SIZE", "EF_RUNTIME", "EPSILON":
+		a.nextWeight(option)
+	default:
+		a.fail("Bad arguments for algorithm %s: %s", s.algorithm, option)
+	}
+}
+
+// appendBlob decodes a vector in binary form, and appends it to vectors.
+func (s *vectorSpace) appendBlob(vectors []float32, blob []byte) ([]float32, error) {
+	element := elementTypes[s.element]
+	if want := element.size * s.dimension; len(blob) != want {
+		return vectors, errorf("vector blob size (%d) does not match index's expected size (%d)", len(blob), want)
+	}
+	start := len(vectors)
+	vectors = slices.Grow(vectors, s.dimension)
+	for at := 0; at < len(blob); at += element.size {
+		vectors = append(vectors, element.decode(blob[at:]))
+	}
+	return vectors, s.normalize(vectors[start:])
+}
+
+// normalize checks the elements of a vector. For COSINE, it scales the vector to the length 1.
+func (s *vectorSpace) normalize(v []float32) error {
+	var squares float64
+	for _, element := range v {
+		squares += float64(element) * float64(element)
+	}
+	if math.IsNaN(squares) || math.IsInf(squares, 0) {
+		return errors.New("vector has an element that is not a finite number")
+	}
+	if s.metric == "COSINE" && squares > 0 {
+		scale := 1 / math.Sqrt(squares)
+		for i := range v {
+			v[i] = float32(float64(v[i]) * scale)
 		}
 	}
-	return f.prepareVector(v), nil
+	return nil
 }
 
-func (f *field) prepareVector(v []float32) []float32 {
-	if norm := vek32.Norm(v); f.metric == "COSINE" && norm > 0 {
-		vek32.DivNumber_Inplace(v, norm)
-	}
-	return v
-}
-
-// distance returns the least distance from q to the vectors of a row. scratch is as long as q.
-func (f *field) distance(vectors, q, scratch []float32) float64 {
-	least := math.Inf(1)
-	for ; len(vectors) > 0; vectors = vectors[len(q):] {
-		if v := vectors[:len(q)]; f.metric == "L2" {
-			vek32.Sub_Into(scratch, v, q)
-			least = min(least, float64(vek32.Dot(scratch, scratch)))
+// distance returns the least distance between target and one of the vectors. scratch is as long as target.
+// As in Redis, L2 is the square of the Euclidean distance.
+func (s *vectorSpace) distance(vectors, target, scratch []float32) float64 {
+	least := float32(math.Inf(1))
+	for v := range slices.Chunk(vectors, s.dimension) {
+		var d float32
+		if s.metric == "L2" {
+			difference := vek32.Sub_Into(scratch, v, target)
+			d = vek32.Dot(difference, difference)
 		} else {
-			least = min(least, float64(1-vek32.Dot(v, q)))
+			d = 1 - vek32.Dot(v, target)
+		}
+		if d < least { // false for the NaN of an overflow
+			least = d
 		}
 	}
-	return least
+	return float64(least)
 }

@@ -1,0 +1,19 @@
+// Package engine implements a search index over hashes or JSON documents, with Redis' query language and replies.
+// It is pure: the indexer supplies the documents and the time, and holds the lock.
+//
+// ParseDefinition parses FT.CREATE, and New returns an empty Index for the result. Index.Put turns a document into a
+// row, which has the key, its version and the values of the indexed fields, but not the document. ParseQuery parses
+// FT.SEARCH, and Index.Search returns a Result that shares no memory with the index. The caller reads the documents
+// of its hits, and passes them to Result.AppendReply.
+//
+// A result depends only on the documents and the time. It does not depend on the order of the calls that built the
+// index, or on whether expired rows were removed. So all routers return the same pages. Nothing is approximated:
+// a pattern expands to all its terms, a vector is compared with all candidates, and an option that would change the
+// result is obeyed or refused.
+//
+// Rows and terms have small numbers, which are reused at once. Their data lies in a few large slices without
+// pointers (see lists and names), so the garbage collector has little to do, and the index knows its size.
+//
+// The methods that change an Index need exclusive access. All others may run concurrently. The text of an error is
+// one line, and is meant for the client.
+package engine

@@ -165,7 +165,7 @@ func TestHungIndexerIsReplaced(t *testing.T) {
 		require.NoError(t, r.ask())
 		first := r.alive.Load()
 		first.hangs.Store(true)
-		require.ErrorIs(t, r.ask(), errIndexerSilent)
+		require.ErrorContains(t, r.ask(), errIndexerSilent.Error())
 		r.wantPhaseAfter(0, IndexerFailed)
 		first.hangs.Store(false)
 		r.wantPhaseAfter(time.Second, IndexerRunning)

@@ -43,8 +43,10 @@ type refusal string
 
 func (r refusal) Error() string { return string(r) }
 
-const errNoReplyRoom = refusal("BUSY other clients have not read their replies, which leaves no memory for this one; " +
-	"try again, or use a smaller LIMIT")
+const (
+	errNoReplyRoom = refusal("BUSY the replies of other clients leave no memory for this one; try again, or use a smaller LIMIT")
+	errClientLeft  = refusal("ERR the search was canceled, because the client has closed its side of the connection")
+)
 
 // searches is what the relayed commands share.
 type searches struct {
@@ -69,22 +71,23 @@ func (h *host) StartSearch(r resp.SearchRequest) bool {
 	if c == nil || !s.addHelper() {
 		return false
 	}
-	ctx, cancel := context.WithCancel(s.searches.ctx)
+	ctx, cancel := context.WithCancelCause(s.searches.ctx)
 	if !r.Writes {
-		c.mu.cancelSearch = cancel // the calling session holds the lock
+		c.mu.cancelSearch = func() { cancel(errClientLeft) } // the calling session holds the lock
 	}
 	go func() {
 		defer s.helpers.Done()
-		defer cancel()
+		defer cancel(nil)
 		relay := searchRelay{conn: c, request: r}
 		relay.deliver(relay.fetchReply(ctx))
 	}()
 	return true
 }
 
-func (c *Conn) cancelSearchLocked() {
+// cancelSearchLocked ends the read that awaits the indexer, if it lasts beyond the delay.
+func (c *Conn) cancelSearchLocked(delay time.Duration) {
 	if c.mu.cancelSearch != nil {
-		c.mu.cancelSearch()
+		time.AfterFunc(delay, c.mu.cancelSearch)
 	}
 }
 

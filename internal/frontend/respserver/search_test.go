@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/spec"
@@ -109,13 +110,12 @@ func TestErrorsOfTheIndexerSayWhetherAWriteHappened(t *testing.T) {
 }
 
 func TestSearchIsCanceledWhenItsClientIsGone(t *testing.T) {
-	s, x := startSearchPort(t, nil)
-	reset := dial(t, s)
-	reset.send("FT.SEARCH i *\r\n")
+	s, x := startSearchPort(t, func(c *Config) { c.hungUpSearchTimeout = 0 })
+	impatient := dial(t, s)
+	impatient.send("FT.SEARCH i *\r\n")
 	q := <-x.asked
-	require.NoError(t, reset.conn.(*net.TCPConn).SetLinger(0))
-	require.NoError(t, reset.conn.Close())
-	require.Eventually(t, "the end of a reset client's search", func() bool { return q.ctx.Err() != nil })
+	require.NoError(t, impatient.conn.Close())
+	require.Eventually(t, "the end of a closed client's search", func() bool { return q.ctx.Err() != nil })
 	require.Eventually(t, "no clients", func() bool { return s.ConnCount() == 0 })
 
 	dial(t, s).send("FT.SEARCH i *\r\n")
@@ -125,11 +125,16 @@ func TestSearchIsCanceledWhenItsClientIsGone(t *testing.T) {
 	dial(t, s).expect("CLIENT KILL TYPE normal", ":2")
 	require.Eventually(t, "the end of a killed client's search", func() bool { return q.ctx.Err() != nil && s.ConnCount() == 1 })
 	require.NoError(t, write.ctx.Err())
+}
 
+func TestHalfClosedClientGetsItsSearch(t *testing.T) {
+	s, x := startSearchPort(t, func(c *Config) { c.hungUpSearchTimeout = time.Hour })
 	halfClosed := dial(t, s)
 	halfClosed.send("FT.SEARCH i *\r\n")
 	require.NoError(t, halfClosed.conn.(*net.TCPConn).CloseWrite())
-	(<-x.asked).replies <- "+found\r\n"
+	q := <-x.asked
+	halfClosed.wantNothing()
+	q.replies <- "+found\r\n"
 	halfClosed.want("+found")
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
 // The pause before another attempt to read the definitions doubles between these limits.
@@ -46,10 +47,11 @@ func (r *Router) watchDefinitions() {
 	}
 }
 
-// checkDefinitions reports whether it has found out. It waits for missing servers without a read, which would count
-// as a client's error. No index could be built without them.
+// checkDefinitions reports whether it has found out. It reads nothing while the store refuses reads, because that
+// would count as a client's error. No index could be built then.
 func (r *Router) checkDefinitions() bool {
-	if facts := r.healthFacts(); facts.Fault != nil || facts.Ready.Unreadable > 0 {
+	facts := r.healthFacts()
+	if health.Evaluate(facts).Unhealthy != nil || facts.Ready.Unreadable > 0 {
 		return false
 	}
 	exist, err := r.front.port.Load().HasIndexes(context.Background())

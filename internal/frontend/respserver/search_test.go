@@ -209,3 +209,11 @@ func TestIndexerIsNoClient(t *testing.T) {
 		t.Errorf("counted %+v", st)
 	}
 }
+
+func TestFrozenIndexerLosesItsReplies(t *testing.T) {
+	s, _ := startSearchPort(t, func(c *Config) { c.StallTimeout = 0 })
+	indexer := dialAsIndexer(t, s)
+	indexer.send("SETRANGE k 4000000 x\r\nGET k\r\n")
+	require.Success(t)(indexer.in.Peek(100))
+	require.Eventually(t, "an unused budget", func() bool { return s.Stats().ReplyBytes == 0 && len(s.listMemoryHolders()) == 0 })
+}

@@ -40,7 +40,7 @@ func (s *Server) closeStalled(now int64) {
 	s.stalls.lastCheck = now
 	lacksRequests, lacksReplies := s.requests.underPressure(), false
 	holders := map[*Conn]string{} // the stalled clients that hold replies, with their reasons
-	for _, c := range s.connections() {
+	for _, c := range s.listMemoryHolders() {
 		if late { // the router itself was paused, so no client could make progress
 			c.progress.since = now
 		}
@@ -126,7 +126,7 @@ func (s *Server) enforceReplyLimit() {
 		rank int
 	}
 	var list []holder
-	for _, c := range s.connections() {
+	for _, c := range s.listMemoryHolders() {
 		st := c.measureStall(monoMillis())
 		rank := st.replies
 		if st.millis > 0 {

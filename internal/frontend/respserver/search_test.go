@@ -211,7 +211,9 @@ func TestIndexerIsNoClient(t *testing.T) {
 }
 
 func TestFrozenIndexerLosesItsReplies(t *testing.T) {
-	s, _ := startSearchPort(t, func(c *Config) { c.StallTimeout = 0 })
+	s, _ := startSearchPort(t, func(c *Config) {
+		c.StallTimeout, c.reapInterval = time.Millisecond, 100*time.Millisecond //lint:duration only a stall is ended
+	})
 	indexer := dialAsIndexer(t, s)
 	indexer.send("SETRANGE k 4000000 x\r\nGET k\r\n")
 	require.Success(t)(indexer.in.Peek(100))

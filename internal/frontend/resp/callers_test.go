@@ -128,7 +128,7 @@ func TestEveryCommandHasTheSameEffectForAllCallers(t *testing.T) {
 }
 
 // differInMulti have their own tests.
-var differInMulti = strings.Fields("watch client|reply client|pause monitor subscribe psubscribe ssubscribe")
+var differInMulti = strings.Fields("watch ds|seal client|reply client|pause monitor subscribe psubscribe ssubscribe")
 
 var hasLongKey = regexp.MustCompile(`(?m)^\d+ "` + longKey).MatchString
 

@@ -109,7 +109,7 @@ func TestHiddenSearchIsUnknown(t *testing.T) {
 		})
 		for line, name := range map[string]string{
 			"COMMAND": "ft.info", "COMMAND DOCS": "ft.info", "COMMAND LIST FILTERBY MODULE search": "ft.info", "ACL CAT": "search",
-			"ACL CAT read": "ft.info", "HELLO": "\nsearch\r", "MODULE LIST": ":21000", "INFO modules": "name=search,ver=21000,",
+			"ACL CAT read": "ft.search", "HELLO": "\nsearch\r", "MODULE LIST": ":21000", "INFO modules": "name=search,ver=21000,",
 		} {
 			// Indexes of hashes need no JSON.
 			for _, r.host.modules = range []spec.ModuleAccess{spec.JSONTurnedOff, access} {

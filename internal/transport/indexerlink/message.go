@@ -15,6 +15,9 @@ const (
 // StatusInterval is the longest time between two reports of an indexer that works.
 const StatusInterval = time.Second
 
+// QueryTimeout is the longest time that the indexer spends on one search.
+const QueryTimeout = 10 * time.Second
+
 // Request is a command of a client.
 type Request struct {
 	Resp3    bool
@@ -54,6 +57,8 @@ type Status struct {
 	Known   bool          `json:"known"`
 	Indexes []IndexStatus `json:"indexes"` // sorted by name, without dropped ones
 	Memory  int64         `json:"memory"`  // bytes that the process uses
+	// Room is the sum of the indexes' Bytes above which the indexer frees one.
+	Room int64 `json:"room"`
 	// StoreError is why the indexer can't follow the store. It is empty while it can.
 	StoreError string `json:"store_error,omitempty"`
 }

@@ -122,6 +122,7 @@ services:
       - DS_SCRIPT_TIME
       - DS_SCRUB_INTERVAL
       - DS_SCRUB_RATE
+      - DS_SEARCH_DEFAULT_DIALECT
       - DS_SEARCH_MEMORY
       - DS_SENTINEL
       - DS_SENTINEL_NAME

@@ -94,15 +94,3 @@ func (r *Router) resolveBudgets(f *validator) {
 		f.warn("script-bytes", "%s has no effect, because --transaction-budget is only %s", size.Format(r.Script.Bytes), size.Format(c.TxnBytes))
 	}
 }
-
-// minSearchMemory is the least --search-memory, in bytes. The indexer needs about half of it without any row.
-const minSearchMemory = 16 << 20
-
-// checkSearchMemory refuses a --search-memory that the router's budgets can't give up.
-func (r *Router) checkSearchMemory(f *validator) {
-	most := max(r.Core.TotalBytes/4*3, f.processMemory()/4, minSearchMemory)
-	if r.SearchMemory > most {
-		f.add("search-memory", "%s is above the %s that a memory limit of %s can spare: lower it, or raise that limit",
-			size.Format(r.SearchMemory), size.Format(most>>20<<20), size.Format(f.processMemory()>>20<<20))
-	}
-}

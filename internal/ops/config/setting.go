@@ -39,6 +39,8 @@ type Setting struct {
 	Config, ConfigAlias string // names in CONFIG GET and CONFIG SET
 	configValue         value  // replaces value in CONFIG, if Redis has another unit or range
 	Fixed               string // why CONFIG SET can't change it; empty if it can
+	// Group, if set, hides the setting from CONFIG while that group of commands is hidden, because clients probe for it.
+	Group string
 	// Apply, if set, passes the value on to the ACL users, at the start and after CONFIG SET. Any other
 	// setting takes effect when the code that uses it next reads its field.
 	Apply func(*acl.Users)

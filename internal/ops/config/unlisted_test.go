@@ -42,6 +42,8 @@ func unlistedCases(t *testing.T) map[string]unlistedCase {
 		"bf-initial-size":     {value: "7", applied: func(r Router) bool { return r.Core.FilterPlan.Capacity == 7 }},
 		"bf-expansion-factor": {value: "0", applied: func(r Router) bool { return r.Core.FilterPlan.Growth == 0 }},
 
+		"search-default-dialect": {value: "2", applied: func(r Router) bool { return r.SearchDialect == 2 }},
+
 		"acl-pubsub-default":        {value: "allchannels", applied: func(r Router) bool { return applyToUsers(r).AllChannels }},
 		"acllog-max-len":            {value: "1", applied: func(r Router) bool { return countLoggedDenials(r) == 1 }},
 		"latency-monitor-threshold": {value: "7", applied: func(r Router) bool { return r.LatencyMillis == 7 }},

@@ -15,6 +15,7 @@ var flagNames = map[string]string{
 	"tls-replication": "tls-links", "tls-cluster": "tls-links",
 	"commandlog-execution-slower-than": "slowlog-log-slower-than", "commandlog-slow-execution-max-len": "slowlog-max-len",
 	"bf-error-rate": "bf-error-rate", "bf-initial-size": "bf-initial-size", "bf-expansion-factor": "bf-expansion-factor",
+	"search-memory": "search-memory", "search-default-dialect": "search-default-dialect",
 }
 
 // group is a list of patterns for the names of directives, with what is said about them.
@@ -59,7 +60,8 @@ var unneeded = []group{
 		active-expire-effort jemalloc-bg-thread disable-thp hz dynamic-hz lfu-log-factor lfu-decay-time
 		maxmemory-eviction-tenacity lazyexpire-* key-memory-histograms hash-seed hash-*-template-*
 		array-slice-size array-sparse-*`},
-	{"the store has no modules", "search-* ts-* bf-* cf-* vset-*"},
+	{"the store tunes its searches itself, and never cuts a result short", "search-*"},
+	{"the store has no modules", "ts-* bf-* cf-* vset-*"},
 	{"a new stream keeps 100 IDs of each producer for 100 s, until XCFGSET changes that", "stream-idmp-*"},
 	{"the store has no BACKUP command", "backupdirname backup-sealed-ttl"},
 	{"the router's memory budgets limit the memory of clients", `client-output-buffer-limit client-query-buffer-limit

@@ -11,7 +11,8 @@ import (
 // the store lacks. The import refuses data that needs those. Any other module may restrict access, so it
 // prevents the start.
 var bundledModules = map[string]string{
-	"redisbloom.so": "CF.*, CMS.*, TDIGEST.* and TOPK.*", "redisearch.so": "FT.*", "rejson.so": "", "redistimeseries.so": "TS.*",
+	"redisbloom.so": "CF.*, CMS.*, TDIGEST.* and TOPK.*", "rejson.so": "", "redistimeseries.so": "TS.*",
+	"redisearch.so": "FT.*, except FT.CREATE, FT.SEARCH, FT.INFO, FT._LIST and FT.DROPINDEX",
 }
 
 func loadsBundledModule(d Directive) bool {
@@ -30,8 +31,11 @@ func (t *Translation) skipBundledModule(d Directive) error {
 	if lacked := bundledModules[file]; lacked != "" {
 		t.Notes = append(t.Notes, fmt.Sprintf("%s: %s is not loaded: the store lacks the commands %s", d.origin(), file, lacked))
 	}
-	if file == "redisbloom.so" {
+	switch file {
+	case "redisbloom.so":
 		return t.addBloomArguments(d)
+	case "redisearch.so":
+		return t.addSearchArguments(d)
 	}
 	return nil
 }

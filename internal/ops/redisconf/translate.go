@@ -138,6 +138,10 @@ func (t *Translation) addDirective(d Directive) error {
 		t.skipDirective(d.Name, "they are turned off")
 		return nil
 	}
+	if _, isFixed := fixedSearchValues[d.Name]; isFixed && len(d.Args) == 1 {
+		t.warnOfSearchValue(d, d.Name, all)
+		return nil
+	}
 	if reason := findReason(unneeded, d.Name); reason != "" && flagNames[d.Name] == "" {
 		if hasStrayWords(d) {
 			return errors.New("its value is missing, or is followed by other words")

@@ -20,7 +20,8 @@ func parseLines(t *testing.T, text string) []Directive {
 }
 
 func translateLines(t *testing.T, text string) *Translation {
-	flags := strings.Fields("requirepass max-clients cluster users-file tls-port tls-key-file tls-auth-clients tls-links salvage config")
+	flags := strings.Fields("requirepass max-clients cluster users-file tls-port tls-key-file tls-auth-clients tls-links salvage config " +
+		"search-memory search-default-dialect")
 	return Translate(parseLines(t, text), func(name string) bool { return slices.Contains(flags, name) })
 }
 
@@ -43,7 +44,11 @@ func TestTranslateApplies(t *testing.T) {
 		{"tls-replication yes; tls-cluster no", "tls-links=yes", "turned off"},
 		{"replicaof NO ONE; min-replicas-to-write 0", "", "turned off: min-replicas-to-write, replicaof"},
 		{"save 1 2; appendfsync no; appendfsync no", "", "reply: appendfsync, save"},
-		{"loadmodule /m/redisearch.so", "", "FT.*"},
+		{"loadmodule /m/redisearch.so", "", "FT.*, except FT.CREATE"},
+		{"loadmodule redisearch.so TIMEOUT 5 default_dialect 2 MINSTEMLEN 3", "search-default-dialect=2", `search-min-stem-len "4"`},
+		{"search-default-dialect 2; search-memory 1gb; search-default-scorer bm25std", "search-default-dialect=2 search-memory=1gb", ""},
+		{"search-timeout 500; search-on-timeout return", "", "never cuts a result short: search-on-timeout, search-timeout"},
+		{"search-default-scorer TFIDF", "", "results may differ"},
 		{"loadmodule /m/rejson.so", "", ""},
 	} {
 		got := translateLines(t, c.text)

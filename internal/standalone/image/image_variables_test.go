@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/ops/redisconf"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -32,4 +33,11 @@ func TestPasswordsOfOtherImagesAreAppliedOrRefused(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestArgumentsOfRedisStackReachTheModule(t *testing.T) {
+	t.Setenv("REDISEARCH_ARGS", "DEFAULT_DIALECT 2")
+	directives, err := readDirectives(nil)
+	require.NoError(t, err)
+	require.Equal(t, redisconf.Translate(directives, func(string) bool { return true }).Flags["search-default-dialect"].Text, "2")
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/frontend/pubsub"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
 // Host is the interface from a session to the process around it. It is composed of small interfaces,
@@ -252,7 +253,8 @@ type Client struct {
 // ServerInfo is a snapshot of the process for INFO.
 type ServerInfo struct {
 	Counters            *Counters
-	Report              func() []Setting // returns the fields of INFO REPORT; may be nil
+	Report              func() []Setting      // returns the fields of INFO REPORT; may be nil
+	Search              func() *health.Search // returns nil if the store has no index; may be nil
 	Saves               SaveStatus
 	RunID               string
 	TCPPort             int

@@ -46,6 +46,7 @@ type testHost struct {
 	afterReceipts []step.Input
 
 	relaysSearches bool
+	searchDialect  int
 	searches       []SearchRequest
 
 	slowLogThreshold int64
@@ -126,6 +127,8 @@ func (*testHost) StartSave(SaveRequest) SaveStart { return SaveDisabled }
 func (*testHost) StartSync(SyncRequest) bool { return false }
 
 func (*testHost) MaxSearchReply() int { return 1 << 20 }
+
+func (h *testHost) SearchDialect() int { return h.searchDialect }
 
 func (h *testHost) StartSearch(r SearchRequest) bool {
 	if h.relaysSearches {

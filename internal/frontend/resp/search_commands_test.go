@@ -121,3 +121,12 @@ func TestHiddenSearchIsUnknown(t *testing.T) {
 		}
 	}
 }
+
+func TestDefaultDialectPrecedesTheOptions(t *testing.T) {
+	r := newSearchRig()
+	for dialect, want := range map[int]string{1: "ft.search i * DIALECT 3", 2: "ft.search i * DIALECT 2 DIALECT 3"} {
+		r.host.searchDialect = dialect
+		r.feed([]byte("FT.SEARCH i * DIALECT 3\r\n"))
+		expect(t, strings.Join(r.answerSearch(t, "*0\r\n").Args, " "), want)
+	}
+}

@@ -64,6 +64,9 @@ func (s *searches) interrupt() { s.cancel(refusal(resp.ErrSearchStopped)) }
 // MaxSearchReply implements resp.Host.
 func (h *host) MaxSearchReply() int { return int(h.replies.longest) }
 
+// SearchDialect implements resp.Host.
+func (h *host) SearchDialect() int { return h.server().Settings().SearchDialect }
+
 // StartSearch implements resp.Host. A write continues if its client leaves, as any other does.
 func (h *host) StartSearch(r resp.SearchRequest) bool {
 	s := h.server()

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/frontend/resp"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/ops/config"
@@ -18,6 +19,7 @@ type settings struct {
 	users   *users
 	change  func(Change) // nil until the stored changes are applied
 	level   func() kv.FormatLevel
+	modules func() spec.ModuleAccess
 	mu      struct {
 		sync.Mutex
 		draft config.Router // equals current, except within set
@@ -42,6 +44,7 @@ func (s *Server) Settings() *config.Router { return s.settings.current.Load() }
 
 func (t *settings) init(cfg *Config, us *users, port func() int, save func(Change)) {
 	t.users, t.level, t.mu.draft = us, cfg.Level, cfg.Settings
+	t.modules = cfg.moduleAccess
 	t.current.Store(&cfg.Settings)
 	own := config.PortParameters(port, cfg.Limits.MaxCommand, cfg.MaxOutput+cfg.LongestReply, cfg.MaxPubSubBytes)
 	for _, s := range append(t.mu.draft.Parameters(), own...) {
@@ -87,10 +90,18 @@ func (t *settings) findLocked(name string) *parameter {
 	return nil
 }
 
+// isHidden reports whether a parameter belongs to commands that clients do not see.
+func (t *settings) isHidden(p *parameter) bool {
+	return p.Group != "" && t.modules().HidesGroup(p.Group)
+}
+
 func (t *settings) list() (list []resp.Setting) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, p := range t.mu.list {
+		if t.isHidden(&p) {
+			continue
+		}
 		list = append(list, resp.Setting{Name: p.Config, Value: p.InEffect()})
 		if p.ConfigAlias != "" {
 			list = append(list, resp.Setting{Name: p.ConfigAlias, Value: p.InEffect()})
@@ -118,7 +129,7 @@ func (t *settings) set(changes []resp.Setting) *resp.SettingError {
 	var differs []bool         // from what is stored
 	for _, c := range changes {
 		p := t.findLocked(c.Name)
-		if p == nil {
+		if p == nil || t.isHidden(p) {
 			return &resp.SettingError{Name: c.Name}
 		}
 		before := p.Get()

@@ -6,6 +6,9 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command/acl"
 	"github.com/distributedstorage/ds/internal/frontend/resp"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/ops/health"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // A change made under an earlier leader applies, unless this router was started with a different value.
@@ -57,4 +60,18 @@ func TestChangedWindowSurvivesTheNewDefault(t *testing.T) {
 			t.Errorf("%+v: the window is %d", c, got)
 		}
 	}
+}
+
+func TestSearchSettingsAppearWithSearch(t *testing.T) {
+	const unknown = "-ERR Unknown option or number of arguments for CONFIG SET - 'search-default-dialect'"
+	embedded, _ := startPort(t, nil)
+	old, _ := startSearchPort(t, func(c *Config) { c.Level = func() kv.FormatLevel { return kv.LevelDocuments } })
+	for _, s := range []*Server{embedded, old} {
+		dial(t, s).expect("CONFIG GET search-*\r\nCONFIG SET search-default-dialect 2\r\nINFO search", "*0", unknown, "$0", "")
+	}
+	s, _ := startSearchPort(t, func(c *Config) { c.CheckSearch = func() *health.Search { return nil } })
+	k := dial(t, s)
+	k.expect("CONFIG SET search-default-dialect 2\r\nCONFIG GET search-d*", "+OK", "*2", "$22", "search-default-dialect", "$1", "2")
+	require.Equal(t, s.Settings().SearchDialect, 2)
+	k.expect("INFO search", "$148", "# Search", "search_number_of_indexes:0")
 }

@@ -5,6 +5,8 @@ import (
 	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/distributedstorage/ds/internal/router"
 )
 
 // metrics holds the metrics of the raft group. The leader's core has its own, which restart at 0 with each
@@ -43,6 +45,7 @@ func newMetrics(r *Router) *metrics {
 	})
 	if to := r.cfg.Router.Metrics; to != nil {
 		to.MustRegister(m.failovers, m.isLeader, m.readIndexLatency, logIndex, leaderCollector{r})
+		to.MustRegister(router.NewSearchCollector(&r.cfg.Router))
 	}
 	return m
 }

@@ -81,7 +81,7 @@ func (inv *inventory) removeOtherMarks() error {
 }
 
 // listNodeFiles returns the sorted paths of the nodes' files, relative to the volume. It omits the journal's
-// reserved space, which a backup need not have.
+// reserved space and the indexer's rows, which a backup need not have.
 func listNodeFiles(s *config.Standalone) (files []string, _ error) {
 	dirs := []string{config.RouterDir}
 	for n := range countServerDirs(s) {
@@ -93,7 +93,7 @@ func listNodeFiles(s *config.Standalone) (files []string, _ error) {
 			return nil, err
 		}
 		for _, e := range entries {
-			if !e.IsDir() && !journal.IsBallast(e.Name()) {
+			if !e.IsDir() && !journal.IsBallast(e.Name()) && !config.IsSearchRowsFile(e.Name()) {
 				files = append(files, filepath.Join(dir, e.Name()))
 			}
 		}

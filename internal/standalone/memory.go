@@ -62,10 +62,10 @@ func (m memoryPlan) cacheBytes(servers int) int64 {
 	return limits.MaxCacheBytes()
 }
 
-// cacheRoom returns the memory that a live heap of this size leaves to all value caches, which are outside the
+// cacheRoom returns the memory that a live heap and the indexer leave to all value caches, which are outside the
 // heap. The heap may double before the next collection reports its size. A quarter of the limit remains for the
 // program's code and for the kernel's socket buffers and dirty pages.
-func (m memoryPlan) cacheRoom(live int64) int64 { return max(0, int64(m/4*3)-2*live) }
+func (m memoryPlan) cacheRoom(live, indexer int64) int64 { return max(0, int64(m/4*3)-2*live-indexer) }
 
 // shrinkCaches makes the router's caches small where maxKeyBytes and a dump would not fit beside them.
 func (m memoryPlan) shrinkCaches(r *router.Router) {
@@ -84,15 +84,25 @@ func (m memoryPlan) heapBytes(live int64) int64 {
 	return min(live+live/16+runtimeBytes+int64(m/32), int64(m-dumpBytes))
 }
 
-// liveHeap is the size of the process's heap after the latest garbage collection, in bytes.
-var liveHeap atomic.Int64
+// heapLimit returns the Go runtime's memory limit, given its usual value and the bytes that the indexer may use.
+// A small container raises it while keys or requests fill it: a fixed limit that allows for the most keys would let
+// garbage take the memory of the value caches and of a dump. The indexer takes the memory of those caches first,
+// and then that of garbage.
+func (m memoryPlan) heapLimit(usual, live, indexer int64) int64 {
+	if m >= 2*maxSmall && indexer == 0 {
+		return usual
+	}
+	return max(min(usual, int64(m/4*3)-indexer), m.heapBytes(live))
+}
 
-// followLiveHeap updates liveHeap until ctx ends. In a small container, it also raises the Go runtime's memory
-// limit while keys or requests fill it. A fixed limit that allows for the most keys would let garbage take the
-// memory of the value caches and of a dump.
+// liveHeap is the size of the process's heap after the latest garbage collection, and indexerMemory is what its
+// indexer may use, or 0. Both are in bytes.
+var liveHeap, indexerMemory atomic.Int64
+
+// followLiveHeap updates liveHeap and the Go runtime's memory limit after each garbage collection, until ctx ends.
 func (m memoryPlan) followLiveHeap(ctx context.Context) {
-	least := debug.SetMemoryLimit(-1)
-	raisesLimit := m < 2*maxSmall && least != math.MaxInt64 && os.Getenv("GOMEMLIMIT") == ""
+	usual := debug.SetMemoryLimit(-1)
+	setsLimit := usual != math.MaxInt64 && os.Getenv("GOMEMLIMIT") == ""
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	for {
 		collected := make(chan struct{})
@@ -104,8 +114,8 @@ func (m memoryPlan) followLiveHeap(ctx context.Context) {
 		}
 		metrics.Read(live)
 		liveHeap.Store(int64(live[0].Value.Uint64()))
-		if raisesLimit {
-			debug.SetMemoryLimit(max(least, m.heapBytes(liveHeap.Load())))
+		if setsLimit {
+			debug.SetMemoryLimit(m.heapLimit(usual, liveHeap.Load(), indexerMemory.Load()))
 		}
 	}
 }

@@ -103,7 +103,12 @@ func (v backedUpVolume) requireRefusal(choice config.DataChoice, flags ...string
 func TestBackupOfStoppedStoreIsServed(t *testing.T) {
 	t.Parallel()
 	v, other := newBackedUpVolume(t), newBackedUpVolume(t)
-	v.serve(sampleSession.writeGoodKeys)
+	rows := filepath.Join(v.dir, config.RouterDir, config.SearchRowsFile)
+	v.serve(func(s sampleSession) {
+		s.writeGoodKeys()
+		require.NoError(t, os.WriteFile(rows, nil, 0o600))
+	})
+	require.NoError(t, os.Remove(rows)) // the backup is whole without them
 	archive := v.pack()
 	v.serve(sampleSession.causeLongAccident)
 	v.unpack(archive)

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/ops/config"
 )
 
 const (
@@ -105,13 +107,16 @@ func (r *record) addEarlier(sum checksum) {
 	r.Earlier = append(r.Earlier[max(0, len(r.Earlier)+1-maxEarlier):], sum)
 }
 
-// sumNames returns a checksum of the names of a directory and of all files below it.
+// sumNames returns a checksum of the names of a directory and of all files below it. It omits the indexer's rows,
+// which may be saved after the record.
 func (v layout) sumNames(dir string) checksum { return sumText(strings.Join(v.walkNames(dir), "/")) }
 
 func (v layout) walkNames(path string) []string {
 	names := []string{filepath.Base(path)}
 	for _, name := range v.listNames(path) {
-		names = append(names, v.walkNames(filepath.Join(path, name))...)
+		if !config.IsSearchRowsFile(name) {
+			names = append(names, v.walkNames(filepath.Join(path, name))...)
+		}
 	}
 	return names
 }

@@ -35,6 +35,7 @@ func printStatus(out io.Writer, r *health.Report) {
 	}
 	printProcesses(out, r)
 	printUsage(out, r.Servers)
+	printIndexes(out, r.Search)
 	printEvents(out, r)
 }
 
@@ -73,6 +74,9 @@ func printFigures(out io.Writer, r *health.Report) {
 	fmt.Fprintf(out, "data: %s\ntraffic: %s · %s\n", data, traffic, health.Count(int64(r.Clients), "client"))
 	if r.Jobs != nil {
 		fmt.Fprintln(out, describeJobs(r.Jobs))
+	}
+	if s := r.Search; s != nil {
+		fmt.Fprintf(out, "search: %s of %s memory\n", formatSize(s.Memory), formatSize(s.Limit))
 	}
 	switch {
 	case r.Backup == nil, *r.Backup == 0 && r.Archive != nil:
@@ -235,6 +239,24 @@ func printUsage(out io.Writer, servers []health.Server) {
 				formatUsage(s.Memory, s.MemoryBytes, ""), formatUsage(s.Disk, s.DiskFree, " free"), health.Grouped(s.Owed))
 		}
 	})
+}
+
+// printIndexes prints a row for each search index. s may be nil.
+func printIndexes(out io.Writer, s *health.Search) {
+	if s == nil || len(s.Indexes) == 0 {
+		return
+	}
+	fmt.Fprintln(out)
+	printTable(out, func(w io.Writer) {
+		fmt.Fprintln(w, "INDEX\tSTATE\tDOCUMENTS\tMEMORY\tFAILURES")
+		for _, x := range s.Indexes {
+			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", formatText(x.Name, unknown), x.Describe(),
+				health.Grouped(x.Documents), formatSize(x.Bytes), health.Grouped(x.Failures))
+		}
+	})
+	if omitted := s.Count - int64(len(s.Indexes)); omitted > 0 {
+		fmt.Fprintf(out, "and %s more\n", health.Grouped(omitted))
+	}
 }
 
 // formatUsage formats a percentage, followed by a size if that is known.

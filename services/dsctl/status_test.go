@@ -95,6 +95,10 @@ func TestStatusOutput(t *testing.T) {
 		Verdict: health.Verdict{Say: "Router 2 is down", About: "Start it."}, Now: now, Keys: 1, Bytes: new(int64(1500)), Limit: 1e9,
 		Point:  health.Point{At: now, Commands: 1, Clients: 1, Errors: new(0.2)},
 		Backup: new(int64(now - 180_000)), Rebalancing: &health.Rebalancing{Moved: 1, Left: 3, Bytes: 2e6},
+		Search: &health.Search{Memory: 3e7, Limit: 6e7, Count: 3, Indexes: []health.Index{
+			{Name: "books", State: health.IndexReady, Documents: 1200, Bytes: 2e6, Failures: 1},
+			{Name: "a\tb", State: health.IndexBuilding, Percent: 40},
+		}},
 		Routers: []health.Router{{State: "leads", Process: process}, {Number: 2, State: "away"}},
 		Servers: []health.Server{
 			{
@@ -110,6 +114,7 @@ Start it.
 
 data: 1 key · 1.5 KB of 1.0 GB
 traffic: 1 command/s · < 1 error/s · 1 client
+search: 30.0 MB of 60.0 MB memory
 backup: 3 minutes ago
 rebalancing: [####------------] 25 % · about 2.0 MB left
 
@@ -122,6 +127,11 @@ server-1  behind   ?         ?       ?        ?
 SERVER  KEYS  DATA    MEMORY      DISK               PENDING
 0       1     1.5 KB  0 % (64 B)  7 % (5.0 GB free)  0
 1       0     ?       0 %         7 %                1
+
+INDEX   STATE           DOCUMENTS  MEMORY  FAILURES
+books   ready           1,200      2.0 MB  1
+"a\tb"  building, 40 %  0          0 B     0
+and 1 more
 
 AGO        EVENT
 ` + strings.Repeat("0 seconds  Event\n", shownEvents) + "1 second   Failover\n"

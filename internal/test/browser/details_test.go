@@ -82,6 +82,7 @@ func TestPageDetails(t *testing.T) {
 	})
 	checkLayout(t, ctx, "details", "Server 2")
 	checkStandby(t, ctx, &router)
+	checkSearch(t, ctx, &router)
 
 	router.report.Store(&health.Report{Verdict: health.Verdict{Level: health.Failing, Say: "Clients get errors"}, Now: time.Now().UnixMilli()})
 	require.NoError(t, chromedp.Run(ctx, awaitHeadline("Clients get errors")))

@@ -289,3 +289,22 @@ tests:
   - eval_time: 8m
     alertname: ClockSkew
     exp_alerts: [{exp_labels: {severity: ticket, job: skewed}, exp_annotations: {summary: "The routers' clocks differ by more than 5 s: run dsctl status"}}]
+- interval: 1m
+  input_series:
+  - {series: 'ds_search_state{job="ds-router", instance="full"}', values: '1x3 3x5 1x40'}
+  - {series: 'ds_search_state{job="ds-router", instance="building"}', values: '2x20 1x30'}
+  - {series: 'ds_search_state{job="ds-router", instance="stuck"}', values: '1 2x50'}
+  - {series: 'ds_search_state{job="ds-router", instance="none"}', values: '0x50'}
+  alert_rule_test:
+  - {eval_time: 5m, alertname: SearchFailing}
+  - eval_time: 7m
+    alertname: SearchFailing
+    exp_alerts:
+    - exp_labels: {severity: page, job: ds-router, instance: full}
+      exp_annotations: {summary: "Searches fail on full: run dsctl status"}
+  - {eval_time: 20m, alertname: SearchFailing}
+  - eval_time: 35m
+    alertname: SearchFailing
+    exp_alerts:
+    - exp_labels: {severity: page, job: ds-router, instance: stuck}
+      exp_annotations: {summary: "Searches fail on stuck: run dsctl status"}

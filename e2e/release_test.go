@@ -90,7 +90,7 @@ func TestRelease(t *testing.T) {
 // printPassword is a shell script that waits until the package has generated its password, and prints it.
 const printPassword = `file=/etc/distributedstorage/password.env; until [ -e $file ]; do sleep 0.1; done; . $file; echo $DS_REQUIREPASS`
 
-// awaitServing waits until a store can write and read a key.
+// awaitServing waits until a store can write and read a key, and search.
 func awaitServing(t *testing.T, addr, password string) {
 	t.Helper()
 	client := redis.NewClient(&redis.Options{Addr: addr, Password: password})
@@ -101,6 +101,7 @@ func awaitServing(t *testing.T, addr, password string) {
 	if value, err := client.Get(t.Context(), "key").Result(); value != "value" {
 		t.Errorf("got %q, %v", value, err)
 	}
+	awaitSearch(t, client)
 	if password != "" {
 		refusesWithoutPassword(t, addr)
 	}

@@ -41,6 +41,7 @@ func TestReplaceRedisImage(t *testing.T) {
 			t.Errorf("%s: %v", service, got)
 		}
 	}
+	awaitSearch(t, r.connect("flags"))
 	awaitRestorePoint(t, r.connect("flags"))
 	r.shell("docker exec " + r.container("flags") + " sh -ec 'dsctl export /archive | grep flags; test -s /etc/ssl/certs/ca-certificates.crt'")
 

@@ -148,6 +148,29 @@ func TestIndexesStayWithDatabaseZero(t *testing.T) {
 	expectReply(t, rawClient(t, c), "hget "+reserved+" a", "again")
 }
 
+// Each index that was created is in database 0 from then on, however SWAPDB commands overlap with the creations.
+func TestSwapsLoseNoIndex(t *testing.T) {
+	t.Parallel()
+	c, ctx := start(t), testContext(t)
+	db, tool := rawClient(t, c), toolClient(t, c)
+	var swappers errgroup.Group
+	swapping, stop := context.WithCancel(ctx)
+	for _, other := range []int{1, 1, 2} {
+		swappers.Go(func() (err error) {
+			for err == nil && swapping.Err() == nil {
+				err = db.Do(ctx, "SWAPDB", 0, other).Err()
+			}
+			return err
+		})
+	}
+	for i := range 20 {
+		expectReply(t, tool, fmt.Sprint("hset ", reserved, " index", i, " definition"), "1")
+		expectReply(t, db, "hlen "+reserved, fmt.Sprint(i+1))
+	}
+	stop()
+	check(t, swappers.Wait())
+}
+
 // The reserved key is the least recently used one, and a single sample has all keys.
 func TestReservedKeyIsNotEvicted(t *testing.T) {
 	t.Parallel()

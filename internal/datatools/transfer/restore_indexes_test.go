@@ -72,7 +72,8 @@ func TestImportNamesTheIndexesThatItLeavesBehind(t *testing.T) {
 	t.Parallel()
 	c := startStore(t, embed.RouterConfig{})
 	// The auxiliary data of the module ft_index0 has two indexes, and the beginning of the first, "dumped".
-	const base = "REDIS0003\xf7\x81\x7e\xdf\xe2\x9d\xd7\xb1\xd0\x18\x02\x01" + "\x02\x02\x05\x07dumped\x00\x02\x00\x02\x01\x05\x02f\x00" + "\x00\xff"
+	const base = "REDIS0003\xf7\x81\x7e\xdf\xe2\x9d\xd7\xb1\xd0\x18\x02\x01" + "\x02\x02\x05\x07dumped\x00\x02\x00\x02\x01\x05\x02f\x00" +
+		"\x05\x05HASH\x00\x00\xff"
 	log := []byte(base)
 	for _, line := range []string{
 		"FT._CREATEIFNX kept ON HASH SCHEMA f TEXT", "ft.create gone SCHEMA f TAG", "HSET doc f v", "FT._ALIASADDIFNX alias kept",

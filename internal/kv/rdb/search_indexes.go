@@ -3,6 +3,7 @@ package rdb
 import (
 	"bytes"
 	"encoding/binary"
+	"math"
 )
 
 // A search module keeps the definitions of its indexes in its auxiliary data, in a private format that changes with
@@ -12,12 +13,12 @@ import (
 // SearchIndexes describes the search indexes of a Redis or Valkey.
 type SearchIndexes struct {
 	Count int64    `json:"count"`
-	Names []string `json:"names,omitempty"` // those that are known, up to MaxIndexNames
+	Names []string `json:"names,omitempty"` // those that are known, up to maxIndexNames
 }
 
 const (
-	// MaxIndexNames bounds the names that a report keeps.
-	MaxIndexNames = 100
+	// maxIndexNames bounds the names that a report keeps.
+	maxIndexNames = 100
 	// moduleHeadBytes is how much of a module's string is examined.
 	moduleHeadBytes = 256
 )
@@ -29,7 +30,7 @@ func (s *SearchIndexes) Add(name string) {
 }
 
 func (s *SearchIndexes) addName(name string) {
-	if name != "" && len(s.Names) < MaxIndexNames {
+	if name != "" && len(s.Names) < maxIndexNames {
 		s.Names = append(s.Names, name)
 	}
 }
@@ -83,15 +84,15 @@ func (d *decoder) visitModuleFields(visit func(*moduleField)) {
 //
 //	its name, two numbers (flags and a count), the fields, the rule, and optional lists of words
 //
-// A name ends with a zero byte, and no other such string is followed by exactly two numbers and a string, except in
-// the rule and among synonyms. A rule begins with the type of the documents, and ends with a double.
+// So the name is the last string before the rule that is followed by exactly two numbers and a string. A rule begins
+// with the type of the documents, and ends with a double.
 type redisIndexFinder struct {
 	state finderState
 	found SearchIndexes
 
-	candidate string // the latest string, if it may be a name
-	numbers   int    // since that string
-	flags     uint64 // the first of those
+	name    string // the best candidate so far
+	latest  string // the latest string without its final zero byte, or "" if it has none
+	numbers int    // since that string
 }
 
 type finderState uint8
@@ -100,43 +101,35 @@ const (
 	beforeCount finderState = iota
 	seekingName
 	insideRule
-	gaveUp // a synonym could be taken for a name
 )
-
-// hasSynonyms is a flag of an index.
-const hasSynonyms = 0x100
 
 func (r *redisIndexFinder) addField(f *moduleField) {
 	switch {
 	case r.state == beforeCount:
-		r.state, r.found.Count = seekingName, int64(min(f.number, 1<<31))
+		r.state = seekingName
+		r.found.Count = int64(min(f.number, math.MaxInt32))
 	case r.state == insideRule && f.tag == moduleDouble:
 		r.state = seekingName
-	case r.state != seekingName:
+	case r.state == insideRule:
 	case f.tag == moduleString:
 		r.addString(f.head)
 	default:
-		if r.numbers == 0 {
-			r.flags = f.number
-		}
 		r.numbers++
 	}
 }
 
 func (r *redisIndexFinder) addString(s []byte) {
-	followsName := r.candidate != "" && r.numbers == 2
-	if followsName {
-		r.found.addName(r.candidate)
+	if r.numbers == 2 {
+		r.name = r.latest
 	}
-	r.candidate, r.numbers = "", 0
+	r.latest, r.numbers = "", 0
 	text, isTerminated := bytes.CutSuffix(s, []byte{0})
 	switch {
-	case followsName && r.flags&hasSynonyms != 0:
-		r.state = gaveUp
 	case string(text) == "HASH" || string(text) == "JSON":
-		r.state = insideRule
+		r.found.addName(r.name)
+		r.state, r.name = insideRule, ""
 	case isTerminated:
-		r.candidate = string(text)
+		r.latest = string(text)
 	}
 }
 

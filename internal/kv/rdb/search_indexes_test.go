@@ -28,9 +28,9 @@ func encodeAuxDump(module string, fields []any) string {
 }
 
 // redisIndex returns the fields of an index with a text field, a tag with a path, and a rule that looks like a name.
-func redisIndex(name string, flags int, lists ...any) []any {
+func redisIndex(name string, lists ...any) []any {
 	fields := []any{
-		name + "\x00", flags, 2, "title\x00", 0, 1, 0, 0, 0, 1.0, "tag\x00", 1, "$.tag\x00", 8, 0, 0, 0, ",",
+		name + "\x00", 0, 2, "title\x00", 0, 1, 0, 0, 0, 1.0, "tag\x00", 1, "$.tag\x00", 8, 0, 0, 0, ",",
 		"JSON\x00", 1, "doc:\x00", 0, 1, "language\x00", 0, 0, 1.0, 0,
 	}
 	return slices.Concat(fields, lists, []any{0, 0})
@@ -43,16 +43,16 @@ func TestSearchIndexesAreNamed(t *testing.T) {
 		fields       []any
 	}{
 		{"ft_index0", "{0 []}", []any{0}},
-		{"ft_index0", "{2 [a b]}", slices.Concat([]any{2}, redisIndex("a", 0, 1, "stopword"), redisIndex("b", 0))},
-		{"ft_index0", "{2 [a]}", slices.Concat([]any{2}, redisIndex("a", hasSynonyms, 1, "group\x00"), redisIndex("b", 0))},
-		{"ft_index0", "{2 [b]}", slices.Concat([]any{2}, redisIndex(long, 0), redisIndex("b", 0))},
-		{"ft_index0", "{1 []}", slices.Concat([]any{1}, redisIndex("a", 0), redisIndex("b", 0))},
+		{"ft_index0", "{2 [a b]}", slices.Concat([]any{2}, redisIndex("a", 1, "stopword"), redisIndex("b"))},
+		{"ft_index0", "{2 [a b]}", slices.Concat([]any{2}, redisIndex("a", 1, "synonym\x00"), redisIndex("b"))},
+		{"ft_index0", "{2 [b]}", slices.Concat([]any{2}, redisIndex(long), redisIndex("b"))},
+		{"ft_index0", "{1 []}", slices.Concat([]any{1}, redisIndex("a"), redisIndex("b"))},
 		{"ft_index0", "{3 []}", []any{3, "a future format"}},
 		{"Vk-Search", "{2 [a bc]}", []any{
 			1, 3, "\x08\x01\x10\x02\x1a\x03\x0a\x01a", "\x08\x01\x12\x00", "\x0a" + long, "", "\x08\x01\x1a\x80\x08\x0a\x02bc" + long, "\x08\x02\x22\x00",
 		}},
 		{"Vk-Search", "{1 []}", []any{1, 1, "\x08\x01\x1a\x03\x0a\xff"}},
-		{"scdtype00", "{0 []}", slices.Concat([]any{1}, redisIndex("a", 0))},
+		{"scdtype00", "{0 []}", slices.Concat([]any{1}, redisIndex("a"))},
 	} {
 		file := encodeAuxDump(c.module, c.fields)
 		in, err := NewReader(strings.NewReader(file))

@@ -242,6 +242,9 @@ var Bugs = []Info{
 	{"EpochNotRaised", ruleHigherEpoch, "a standby keeps its own epoch", 0},
 	{"PromotionNotInspected", rulePromotion, "a promotion starts no inspection", 0},
 	{"AdoptionIgnoresRole", ruleRoleKept, "an adoption keeps the journal's role and restore point", 0},
+	{"DocumentCutUnsettled", ruleIndexCut, "DS CHANGES does not wait for its writes to settle", 0},
+	{"SealIgnored", ruleIndexSeal, "a sealed cut includes the writes after its transaction", 0},
+	{"FlushKeepsLog", ruleIndexBreak, "a flush does not break the log of DS CHANGES", 0},
 }
 
 // RebalanceBugs lists the bugs that show only when replicas join or leave partitions. The rebalancing tests
@@ -333,4 +336,7 @@ var DirectedBugs = []Info{
 	{"LossKeepsPoint", ruleReload, "a standby that has lost records keeps its restore point", 0},
 	{"LastCutPassesWrite", ruleLastCut, "a demotion does not wait for the writes in progress", 0},
 	{"RaisedEpochForgotten", ruleHigherEpoch, "the journal does not record a standby's higher epoch", 0},
+	{"CutTimeNotDurable", ruleIndexCut, "a cut hides an expired document before its time is durable", 0},
+	{"SurfacingNotLogged", ruleIndexBreak, "a suspect write surfaces without entering the log of DS CHANGES", 0},
+	{"DepartureKeepsLog", ruleIndexBreak, "the log of DS CHANGES outlives a replica that lacks a suspect write", 0},
 }

@@ -185,6 +185,15 @@ var (
 	ruleRoleKept    = Rule{Standby, "the servers store the role"}
 )
 
+// Search is the section of the rules that need a reader of DS CHANGES.
+const Search = "search"
+
+var (
+	ruleIndexCut   = Rule{Search, "a cut is released once no crash can undo its writes or its expiries"}
+	ruleIndexSeal  = Rule{Search, "DS SEAL places a cut in its transaction"}
+	ruleIndexBreak = Rule{Search, "every change of a record enters the log, or breaks it"}
+)
+
 var (
 	ruleJobRow     = Rule{"redelivery", "a job's pop and its row are one journal batch"}
 	ruleJobReturns = Rule{"redelivery", "an unconfirmed job returns to its queue"}

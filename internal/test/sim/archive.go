@@ -10,11 +10,11 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/changes"
 )
 
-// FeedConn and DumpConn are the connections of World.Feed. Router.OnReply does not get their replies.
+// FeedConn and DumpConn are the connections of World.Feed.
 const FeedConn, DumpConn step.ConnID = math.MaxUint32, math.MaxUint32 - 1
 
-// FeedClient reads the change feed. It adds its requests to the steps that a core takes anyway, so it can act
-// in the middle of any scenario.
+// FeedClient reads the change feed, or DS CHANGES. It adds its requests to the steps that a core takes anyway, so it
+// can act in the middle of any scenario.
 type FeedClient interface {
 	AppendRequest(r *Router, batch []step.Input) []step.Input
 	OnEffects(r *Router, e *step.Effects)

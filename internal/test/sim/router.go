@@ -199,6 +199,9 @@ func (r *Router) Step(in ...step.Input) {
 	if r.w.Feed != nil {
 		in = r.w.Feed.AppendRequest(r, slices.Clip(in))
 	}
+	for _, indexer := range r.w.Indexers {
+		in = indexer.AppendRequest(r, slices.Clip(in))
+	}
 	if r.w.OnInputs != nil {
 		r.w.OnInputs(in)
 	}
@@ -236,6 +239,9 @@ func (r *Router) applyEffects() {
 	if r.queueJournalStep(); r.w.Feed != nil {
 		r.w.Feed.OnEffects(r, e)
 	}
+	for _, indexer := range r.w.Indexers {
+		indexer.OnEffects(r, e)
+	}
 	for _, h := range e.Handshakes {
 		r.w.sendToServer(h.Link, e.Bytes[h.Bytes.From:h.Bytes.To])
 		if h.Close {
@@ -263,7 +269,7 @@ func (r *Router) applyEffects() {
 			body = rp.Value
 			r.lendReply(int64(len(body)))
 		}
-		if r.OnReply != nil && rp.Conn != FeedConn && rp.Conn != DumpConn {
+		if r.OnReply != nil && !isReaderConn(rp.Conn) {
 			r.OnReply(rp, body)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/changes"
 	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/test/sim"
 	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
 )
@@ -95,6 +96,13 @@ func (fc *feedChecker) checkDurable(core *coord.Progress, cut *changes.Cut, r *s
 	if fc.trace {
 		fc.tracef("feed: %q of database %d is %s, damaged: %v", r.Key, r.DB, fc.w.Head(r.Head), r.Damaged)
 	}
+	if r.Head.Version.Seq > cut.Last || !fc.isDurable(core, &r.Entry) {
+		fc.failf("ARCHIVE", string(r.Key), "the cut at %v has %q as %s, which is not durable", kv.Version{Seq: cut.Last}, r.Key, fc.w.Head(r.Head))
+	}
+}
+
+// isDurable reports whether no crash can undo a record that a core has reported.
+func (fc *feedChecker) isDurable(core *coord.Progress, r *wire.Entry) bool {
 	h, k := r.Head, fc.writesOf(r.DB, r.Key)
 	explains := func(w *seenWrite) bool {
 		if h.Version.Seq > core.Began {
@@ -103,9 +111,7 @@ func (fc *feedChecker) checkDurable(core *coord.Progress, cut *changes.Cut, r *s
 		return w.Head == h || w.Deleted() == h
 	}
 	flushed := !r.DB.Hidden() && slices.ContainsFunc(fc.flushes[r.DB].list, explains)
-	if h.Version.Seq > cut.Last || !slices.ContainsFunc(k.list, explains) && !flushed {
-		fc.failf("ARCHIVE", k.Key, "the cut at %v has %q as %s, which is not durable", kv.Version{Seq: cut.Last}, r.Key, fc.w.Head(h))
-	}
+	return flushed || slices.ContainsFunc(k.list, explains)
 }
 
 // checkFlushes checks that a restore point has all earlier flushes, and none that a crash can undo.

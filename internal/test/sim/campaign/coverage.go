@@ -171,6 +171,11 @@ const (
 	stateFeedRebased
 	stateFeedOverflow
 	stateFeedLapsed
+	stateIndexCut
+	stateIndexSealed
+	stateIndexExpired
+	stateIndexSurfaced
+	stateIndexStandby
 	stateStandbyRepeated
 	stateStandbyReloaded
 	stateStandbyFlushed
@@ -341,6 +346,11 @@ var StateNames = [states]string{
 	stateFeedRebased:           "feed: a position was not covered, and cost a base",
 	stateFeedOverflow:          "feed: the backlog overflowed",
 	stateFeedLapsed:            "feed: the hold of an open feed lapsed",
+	stateIndexCut:              "index: a row was checked at a cut",
+	stateIndexSealed:           "index: a row was compared with the transaction that has sealed its cut",
+	stateIndexExpired:          "index: a row expired at a cut",
+	stateIndexSurfaced:         "index: a cut reported a write from before a crash",
+	stateIndexStandby:          "index: a standby's row was compared with a restore point",
 	stateStandbyRepeated:       "standby: an interrupted batch was repeated",
 	stateStandbyReloaded:       "standby: a new history replaced its restore point",
 	stateStandbyFlushed:        "standby: a batch flushed a database",

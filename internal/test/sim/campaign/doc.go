@@ -37,6 +37,10 @@
 //
 // Those of them with collections, one seed in seven, also have a standby; -standby runs only those.
 //
+// Half of the seeds with a feed also have readers of DS CHANGES, on the standby too (index_reader.go); -index runs
+// only those. They follow a database as the indexer does. Their rows are compared with the feed's oracle at each cut
+// (check_index.go), on a standby with its restore points (standby_index.go), and at the end with the servers.
+//
 // A fault is skipped if its precondition does not hold, for example if it would destroy the last replica of
 // a record. The totals show how often each kind was applied and skipped. A campaign of 2,000 seeds or more
 // fails if it applies a kind less than once in 500 seeds, or never reaches one of the rare states that it

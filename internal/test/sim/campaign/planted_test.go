@@ -63,6 +63,9 @@ func catchBug(t *testing.T, info planted.Info) caughtRow {
 		if info.Rule.Section == planted.Standby {
 			o.StandbyOnly, o.Seeds = true, left/7 // their share
 		}
+		if info.Rule.Section == planted.Search {
+			o.IndexOnly, o.Seeds = true, left/6 // their share
+		}
 		first := o.Run().First(promise)
 		plant(t, "")
 		if first == nil {

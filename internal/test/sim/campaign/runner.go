@@ -13,6 +13,7 @@ type Options struct {
 	CollectionsOnly bool // run only seeds with collections
 	EditsOnly       bool // run only seeds with JSON documents and paged strings
 	FeedOnly        bool // run only seeds with a reader of the change feed
+	IndexOnly       bool // run only seeds with readers of DS CHANGES
 	StandbyOnly     bool // run only seeds with a standby
 	FullSizesOnly   bool // run only seeds with the sizes of production
 	SlowReadersOnly bool // run only seeds with slow readers
@@ -110,7 +111,7 @@ func (o Options) listSeeds() (seeds []uint64) {
 	for seed := o.First; uint64(len(seeds)) < o.Seeds; seed++ {
 		hasTypes := (!o.CollectionsOnly || hasCollections(seed)) && (!o.EditsOnly || hasEdits(seed))
 		hasSizes := (!o.FullSizesOnly || hasFullSizes(seed)) && (!o.SlowReadersOnly || hasSlowReaders(seed))
-		hasArchive := (!o.FeedOnly || hasFeed(seed)) && (!o.StandbyOnly || hasStandby(seed))
+		hasArchive := (!o.FeedOnly || hasFeed(seed)) && (!o.StandbyOnly || hasStandby(seed)) && (!o.IndexOnly || hasIndex(seed))
 		if hasTypes && hasSizes && hasArchive && (!o.RaftOnly || seed%raftOneIn == 0) {
 			seeds = append(seeds, seed)
 		}

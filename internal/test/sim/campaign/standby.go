@@ -60,6 +60,7 @@ type standby struct {
 	feed    *feedReader
 	readers *standbyReaders
 	records *standbyChecker
+	index   *indexReader // may be nil
 
 	appliers []*applier       // in the order of their connections
 	claimant collectionClient // the latest of them whose claim has succeeded

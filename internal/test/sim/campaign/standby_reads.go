@@ -27,6 +27,7 @@ type standbyReaders struct {
 	floor  int             // the oldest of them that a new read may show
 	times  []int64         // each expiry time that a core of the standby has had
 	reads  []*standbyRead  // in progress
+	losses int             // the events that have excused those
 
 	// A key's expiry passes from the primary's expiry clock to the standby's through their wall clocks.
 	primaryOffsets, ownOffsets offsetRange
@@ -73,6 +74,7 @@ func (sr *standbyReaders) onEvent(ev step.Event) {
 	if ev.Kind == step.EventLost {
 		sr.records.lostIn.Add(ev.Partition)
 	}
+	sr.losses++
 	for _, read := range sr.reads {
 		read.excused = true
 	}

@@ -155,6 +155,7 @@ func (r *run) promoteStandby() {
 	if r.out.Failure == nil {
 		sb.checkKeys(changes)
 		sb.checkRecords(changes)
+		sb.checkFinalIndex()
 	}
 }
 

@@ -21,6 +21,7 @@ var (
 	raftOnly = flag.Bool("trio", false, "run only seeds with three routers")
 	typed    = flag.Bool("collections", false, "run only seeds with collections")
 	edits    = flag.Bool("edits", false, "run only seeds with JSON documents and paged strings")
+	index    = flag.Bool("index", false, "run only seeds with readers of DS CHANGES")
 	feed     = flag.Bool("feed", false, "run only seeds with a reader of the change feed")
 	standby  = flag.Bool("standby", false, "run only seeds with a standby")
 	fullSize = flag.Bool("full-sizes", false, "run only seeds with the sizes of production")
@@ -127,7 +128,7 @@ func runCampaign() int {
 	began, lastPrinted, reported := time.Now(), time.Time{}, 0
 	o := campaign.Options{
 		First: *first, Seeds: *seeds, Workers: *workers, Stop: *stop,
-		RaftOnly: *raftOnly, CollectionsOnly: *typed, EditsOnly: *edits, FeedOnly: *feed, FullSizesOnly: *fullSize,
+		RaftOnly: *raftOnly, CollectionsOnly: *typed, EditsOnly: *edits, FeedOnly: *feed, IndexOnly: *index, FullSizesOnly: *fullSize,
 		SlowReadersOnly: *slow, StandbyOnly: *standby,
 	}
 	o.Progress = func(t *campaign.Totals) {

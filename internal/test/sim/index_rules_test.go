@@ -173,7 +173,7 @@ func pollIdleStore(x *feedWorld, ix *indexer) {
 	x.Router.HoldSync = true
 	for range 10 {
 		x.Pass(100)
-		tag := ix.startCut(x.Router.Progress().Expiry + 1)
+		tag := ix.startCut(x.Router.Progress().Expiry + 60_000)
 		ix.expect(ix.replies[tag] != nil, "an empty cut waits")
 	}
 }
@@ -300,7 +300,9 @@ func cutOnStandby(x *twoSites) {
 	slices.Sort(cut)
 	x.expect(slices.Equal(cut, []string{"a=", "b="}), "the cut after a batch is %q", cut)
 
-	x.reached = nil // forces a reload
+	x.ask(step.FeedStop) // the next base reloads the standby
+	x.Pass(3000)
+	x.open()
 	x.catchUp()
 	ix.expectCut("broken")
 	x.promote()

@@ -46,6 +46,7 @@ type index struct {
 	waiters   []*waiter
 	failure   error // why the worker's last step has failed
 	stats     engine.Stats
+	peakRows  int // the engine keeps the memory of removed rows for new ones
 	progress  float64
 	loading   bool // the worker has yet to load the saved rows
 }

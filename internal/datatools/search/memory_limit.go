@@ -28,6 +28,7 @@ func (w *worker) account() error {
 	if x.tracker.Phase() != control.Freed {
 		grown := stats.Memory > x.stats.Memory
 		x.stats = stats
+		x.peakRows = max(x.peakRows, stats.Documents+stats.Failures)
 		if grown {
 			w.enforceLimitLocked()
 		}
@@ -84,9 +85,10 @@ func (s *indexer) measureRoomLocked() int64 {
 
 // freeLocked fails the requests of an index, and makes its worker drop the rows.
 func (s *indexer) freeLocked(x *index) {
-	x.recovery.NoteFailure(s.readClock(), x.stats.Memory, int64(x.stats.Documents+x.stats.Failures))
+	x.recovery.NoteFailure(s.readClock(), x.stats.Memory, int64(x.peakRows))
 	x.tracker.Free()
 	x.stats = engine.Stats{}
+	x.peakRows = 0
 	s.mu.unsaved = true
 	x.dismissWaitersLocked(s.describeShortage())
 	x.wake.raise()

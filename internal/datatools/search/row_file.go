@@ -15,11 +15,11 @@ import (
 
 // The file of the saved rows is a cache. It has one section for each definition:
 //
-//	section | definition's hash | memory of the rows | length | checksum | rows in the engine's format |
+//	section | definition's hash | memory of the rows | length | rows in the engine's format |
 //
-// The four numbers have 8 bytes each. The checksum covers the rows. A reader uses the sections that it recognizes
-// and can verify, so the file needs neither a version nor a sync.
-const sectionHeaderSize = 4 * 8
+// The three numbers have 8 bytes each. The engine's format has a version and checksums, and a reader uses only the
+// sections that pass them. So the file needs no sync.
+const sectionHeaderSize = 3 * 8
 
 // The file leaves maxDiskReserve of its disk free, or 1/diskReserveDivisor of a small one. That is more than an
 // archive leaves, so the file gives way before anything else runs short of space.
@@ -27,10 +27,7 @@ const maxDiskReserve, diskReserveDivisor = 4 << 30, 4
 
 const readBufferBytes = 64 << 10
 
-var (
-	errNoRoom         = errors.New("the disk has too little free space")
-	errDamagedSection = errors.New("the checksum differs")
-)
+var errNoRoom = errors.New("the disk has too little free space")
 
 // rowFile is the file of the saved rows.
 type rowFile struct {
@@ -43,7 +40,6 @@ type sectionHeader struct {
 	Definition uint64
 	Memory     int64
 	Length     int64
-	Checksum   uint64
 }
 
 func newRowFile(path string) *rowFile {
@@ -67,8 +63,7 @@ func (f *rowFile) remove() {
 
 func (f *rowFile) removeDraft() { _ = hostfs.RemoveGradually(hostfs.FS, f.draftPath()) }
 
-// readSection calls load with the section of a definition, if there is one. load must read all of it with fill,
-// and its result counts only if readSection returns nil.
+// readSection calls load with the section of a definition, if there is one. fill reads its next bytes.
 func (f *rowFile) readSection(definition string, load func(memory int64, fill func([]byte) error) error) error {
 	file, err := os.Open(f.path)
 	if err != nil {
@@ -78,14 +73,6 @@ func (f *rowFile) readSection(definition string, load func(memory int64, fill fu
 	h, offset, err := findSection(file, xxh3.HashString(definition))
 	if err != nil {
 		return err
-	}
-	// The rows are verified first, so that the engine never parses damaged bytes.
-	digest := xxh3.New()
-	if _, err := io.Copy(digest, io.NewSectionReader(file, offset, h.Length)); err != nil {
-		return err
-	}
-	if digest.Sum64() != h.Checksum {
-		return errDamagedSection
 	}
 	in := bufio.NewReaderSize(io.NewSectionReader(file, offset, h.Length), readBufferBytes)
 	return load(h.Memory, func(b []byte) error {
@@ -136,7 +123,6 @@ type rowWriter struct {
 // writeSection writes the pieces that next returns, up to the last one.
 func (w *rowWriter) writeSection(definition string, memory int64, next func() (piece []byte, more bool, err error)) error {
 	h := sectionHeader{Definition: xxh3.HashString(definition), Memory: memory}
-	digest := xxh3.New()
 	for more := true; more; {
 		var piece []byte
 		var err error
@@ -149,10 +135,8 @@ func (w *rowWriter) writeSection(definition string, memory int64, next func() (p
 		if _, err := w.file.WriteAt(piece, w.size+sectionHeaderSize+h.Length); err != nil {
 			return err
 		}
-		_, _ = digest.Write(piece)
 		h.Length += int64(len(piece))
 	}
-	h.Checksum = digest.Sum64()
 	err := binary.Write(io.NewOffsetWriter(w.file, w.size), binary.LittleEndian, h)
 	w.size += sectionHeaderSize + h.Length
 	return err

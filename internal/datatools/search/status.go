@@ -37,6 +37,7 @@ func (s *indexer) collectStatus() (status indexerlink.Status, silence time.Durat
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	status.Known = s.mu.definedAt > 0
+	status.Room = s.budget.Rows
 	for name, x := range s.mu.indexes {
 		status.Indexes = append(status.Indexes, x.describeLocked(name))
 		if x.failure != nil {

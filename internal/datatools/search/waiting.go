@@ -211,6 +211,12 @@ func (r *request) countTick(obstacle error) error {
 	return nil
 }
 
+// resetPatience lets a request that has made progress wait anew.
+func (r *request) resetPatience() {
+	r.waited = 0
+	r.obstructed = 0
+}
+
 // findObstacle returns what keeps a request from a cut, or from the rows of x if that is not nil.
 func (r *request) findObstacle(x *index) error {
 	r.mu.Lock()

@@ -1,0 +1,91 @@
+package control
+
+import (
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/test/require"
+)
+
+// newFollowing returns a tracker whose comparison has ended before cut 2 was requested.
+func newFollowing() *Tracker {
+	t := new(Tracker)
+	t.Receive(Cut{Number: 1}, nil)
+	t.BeginComparison()
+	t.EndComparison(2)
+	return t
+}
+
+func TestCutMustFollowTheRequestAndAllReads(t *testing.T) {
+	tracker := newFollowing()
+	require.Equal(t, tracker.Serves(Cut{Number: 1}, 1), false)
+	require.Equal(t, tracker.Serves(Cut{Number: 2}, 2), true)
+	require.Equal(t, tracker.Serves(Cut{Number: 2}, 3), false)
+	tracker.NoteReadAhead(5)
+	require.Equal(t, tracker.Serves(Cut{Number: 4}, 1), false)
+	require.Equal(t, tracker.Serves(Cut{Number: 5}, 1), true)
+}
+
+func TestBreakOutlivesTheComparisonThatItInterrupts(t *testing.T) {
+	tracker := newFollowing()
+	tracker.Receive(Cut{Number: 2, Broken: true}, nil)
+	tracker.BeginComparison()
+	tracker.Receive(Cut{Number: 3, Broken: true}, nil)
+	tracker.EndComparison(4)
+	require.Equal(t, tracker.Phase(), Outdated)
+}
+
+func TestOnlyADurableCutHidesAKey(t *testing.T) {
+	tracker := newFollowing()
+	tracker.NoteHead(kv.Head{Expiry: 5500})
+	require.Equal(t, tracker.Serves(Cut{Number: 2, Now: 4999}, 2), true)
+	require.Equal(t, tracker.Serves(Cut{Number: 2, Now: 5500}, 2), false)
+	tracker.Receive(Cut{Number: 3, Now: 5400, Durable: true}, nil)
+	require.Equal(t, tracker.Serves(Cut{Number: 4, Now: 5500}, 2), false)
+	tracker.Receive(Cut{Number: 5, Now: 6000, Durable: true}, nil)
+	require.Equal(t, tracker.NextExpiry(), 0)
+}
+
+func TestBacklogShedsDocumentsBeforeKeys(t *testing.T) {
+	tracker := newFollowing()
+	tracker.Receive(Cut{Number: 2}, []Change{{Key: "k", Action: Put, Document: &command.Document{Content: make([]byte, 1000)}}})
+	tracker.Shed()
+	require.Equal(t, tracker.Backlog()[0], Change{Key: "k", Action: Read})
+	require.Equal(t, tracker.BacklogBytes(), changeBytes+1)
+	tracker.Shed()
+	require.Equal(t, tracker.Phase(), Outdated)
+	require.Equal(t, tracker.BacklogBytes(), 0)
+}
+
+func TestBusyKeysAreBoundedAndCalmDown(t *testing.T) {
+	var busy BusyKeys
+	busy.Add("calm", 1, 40, 100)
+	busy.Add("hot", 1, 40, 100)
+	busy.Add("excess", 1, 40, 100)
+	require.Equal(t, len(busy.Select(2)), 2)
+	busy.noteChange("hot", 10)
+	require.Equal(t, busy.Select(calmCuts + 2)[0], "hot")
+}
+
+func TestVictimIsTheLargestOfTheWeakest(t *testing.T) {
+	all := []Usage{{50, Regular}, {60, Regular}, {10, Probation}, {5, Retired}}
+	require.Equal(t, ChooseVictim(all, 125), -1)
+	for _, want := range []int{3, 2, 1, 0} {
+		require.Equal(t, ChooseVictim(all, 10), want)
+		all[want].Bytes = 0
+	}
+}
+
+func TestRecoveryGuessesEverMoreRarely(t *testing.T) {
+	var r Recovery
+	for _, pause := range []int64{firstGuessMillis, 2 * firstGuessMillis, 4 * firstGuessMillis} {
+		r.NoteFailure(0, 1000, 10)
+		r.EndCensus(0, 0, Census{Documents: 100, Bytes: 100})
+		require.Equal(t, r.ShouldRebuild(pause, 10_000), false)
+		require.Equal(t, r.ShouldRebuild(0, 11_000), true)
+		r.EndCensus(0, 0, Census{Documents: 99, Bytes: 99})
+		require.Equal(t, r.ShouldRebuild(pause-1, 1000), false)
+		require.Equal(t, r.ShouldRebuild(pause, 1000), true)
+	}
+}

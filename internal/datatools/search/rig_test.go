@@ -1,0 +1,129 @@
+package search
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"fmt"
+	"math"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/datatools/search/control"
+	"github.com/distributedstorage/ds/internal/test/require"
+	"github.com/distributedstorage/ds/internal/transport/indexerlink"
+	"github.com/distributedstorage/ds/internal/transport/respcodec"
+)
+
+// rig is an indexer on a fakeStore, with the router's end of its link.
+type rig struct {
+	*indexer
+	t      *testing.T
+	store  *fakeStore
+	parent *indexerlink.Parent
+	stop   func() // returns when the rows are saved
+}
+
+// startRig starts an indexer. Each function of adjust may change it before that.
+func startRig(t *testing.T, store *fakeStore, adjust ...func(*indexer)) *rig {
+	near, far := net.Pipe()
+	r := &rig{t: t, store: store, parent: indexerlink.NewParent(near)}
+	r.indexer = newIndexer(store, control.NewBudget(1<<30), &rowFile{}, func(text string) { t.Log(text) })
+	for _, change := range adjust {
+		change(r.indexer)
+	}
+	store.locked(store.breakLogLocked)
+	ctx, cancel := context.WithCancel(context.Background())
+	var tasks sync.WaitGroup
+	tasks.Go(func() { r.run(ctx, indexerlink.NewChild(far), cancel) })
+	tasks.Go(func() { _ = r.parent.Serve(func(indexerlink.Status) {}) })
+	r.stop = func() {
+		cancel()
+		tasks.Wait()
+	}
+	t.Cleanup(r.stop)
+	return r
+}
+
+// askAs sends a command, whose words are separated by spaces, for a user with a key pattern.
+func (r *rig) askAs(ctx context.Context, pattern, command string) respcodec.Reply {
+	name, args, _ := strings.Cut(command, " ")
+	request := indexerlink.AppendRequest(nil, false, math.MaxInt32, []string{pattern}, name, bytes.Fields([]byte(args)))
+	encoded, err := r.parent.Ask(ctx, request, func(int) error { return nil })
+	if err != nil {
+		return respcodec.Reply{Kind: '-', Text: err.Error()}
+	}
+	reply, err := (&respcodec.Reader{Reader: bufio.NewReader(bytes.NewReader(encoded))}).ReadReply()
+	if err != nil {
+		r.t.Errorf("%s: %v in %q", command, err, encoded)
+	}
+	return reply
+}
+
+func (r *rig) ask(command string) respcodec.Reply { return r.askAs(context.Background(), "*", command) }
+
+// expect checks the reply to a command, as flatten shows it.
+func (r *rig) expect(command, want string) {
+	r.t.Helper()
+	require.Equal(r.t, flatten(r.ask(command)), want)
+}
+
+func (r *rig) expectError(command string, parts ...string) {
+	r.t.Helper()
+	require.ErrorContains(r.t, r.ask(command).Err(), parts...)
+}
+
+// create makes an index of the hashes whose keys begin with its name.
+func (r *rig) create(name string) {
+	r.t.Helper()
+	r.expect("ft.create "+name+" PREFIX 1 "+name+" SCHEMA t TAG n NUMERIC", "OK")
+}
+
+func (r *rig) expectCount(name string, want int) {
+	r.t.Helper()
+	r.expect("ft.search "+name+" * LIMIT 0 0", fmt.Sprint(want))
+}
+
+// fill writes hashes with a prefix, each with a tag of its own.
+func (f *fakeStore) fill(prefix string, n int) {
+	for i := range n {
+		f.set(fmt.Sprint(prefix, i), hash("t", fmt.Sprintf("%0100d", i)))
+	}
+}
+
+func (f *fakeStore) count(counter *int) (n int) {
+	f.locked(func() { n = *counter })
+	return n
+}
+
+// describe returns the status of an index.
+func (r *rig) describe(name string) indexerlink.IndexStatus {
+	status, _ := r.collectStatus()
+	for _, x := range status.Indexes {
+		if x.Name == name {
+			return x
+		}
+	}
+	return indexerlink.IndexStatus{}
+}
+
+// flatten joins the strings and numbers of a reply with spaces.
+func flatten(r respcodec.Reply) string {
+	if r.IsInt() {
+		return fmt.Sprint(r.N)
+	}
+	if r.Kind != '*' {
+		return r.Text
+	}
+	words := make([]string, len(r.Items))
+	for i, item := range r.Items {
+		words[i] = flatten(item)
+	}
+	return strings.Join(words, " ")
+}
+
+// pass lets virtual time pass.
+func pass(d time.Duration) { <-time.After(d) }

@@ -35,7 +35,7 @@ type fakeIndexer struct {
 	exit  func(error)
 }
 
-const fakeSaveTime = 2 * time.Second
+const fakeSaveTime = 2 * time.Second //lint:duration it passes in synctest
 
 func newIndexerRig(t *testing.T) *indexerRig {
 	r := &indexerRig{t: t}
@@ -111,7 +111,7 @@ func (r *indexerRig) ask() error {
 
 func (r *indexerRig) wantPhaseAfter(d time.Duration, want IndexerPhase) {
 	r.t.Helper()
-	time.Sleep(d)
+	<-time.After(d)
 	synctest.Wait()
 	require.Equal(r.t, r.State().Phase, want)
 }
@@ -184,7 +184,7 @@ func TestStopGivesTheIndexerALimitedTime(t *testing.T) {
 			require.NoError(t, r.ask())
 			r.alive.Load().hangs.Store(hangs)
 			began := time.Now()
-			time.Sleep(3 * time.Second)
+			<-time.After(3 * time.Second)
 			r.BeginStop(began, 0)
 			r.Stop()
 			require.Equal(t, time.Since(began), want)
@@ -208,7 +208,7 @@ func TestIndexerModel(t *testing.T) {
 			r, random := newIndexerRig(t), rand.New(rand.NewPCG(seed, 0))
 			for range 30 {
 				r.actAtRandom(random)
-				time.Sleep(time.Duration(random.Int64N(int64(time.Millisecond << random.IntN(18)))))
+				<-time.After(time.Duration(random.Int64N(int64(time.Millisecond << random.IntN(18)))))
 			}
 			r.broken.Store(false)
 			want := IndexerNotNeeded

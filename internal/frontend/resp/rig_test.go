@@ -47,7 +47,7 @@ type testHost struct {
 
 	relaysSearches bool
 	searchDialect  int
-	searches       []SearchRequest
+	searches       []relayedSearch
 
 	slowLogThreshold int64
 	latencyThreshold int64 // 0 disables the latency monitor
@@ -126,13 +126,11 @@ func (*testHost) StartSave(SaveRequest) SaveStart { return SaveDisabled }
 
 func (*testHost) StartSync(SyncRequest) bool { return false }
 
-func (*testHost) MaxSearchReply() int { return 1 << 20 }
-
 func (h *testHost) SearchDialect() int { return h.searchDialect }
 
 func (h *testHost) StartSearch(r SearchRequest) bool {
 	if h.relaysSearches {
-		h.searches = append(h.searches, r)
+		h.searches = append(h.searches, relayedSearch{append([]string{r.Command.Name}, toStrings(r.Args)...), r.Patterns, r.Resp3})
 	}
 	return h.relaysSearches
 }

@@ -7,8 +7,13 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/test/require"
-	"github.com/distributedstorage/ds/internal/transport/indexerlink"
 )
+
+// relayedSearch is a copy of a SearchRequest.
+type relayedSearch struct {
+	Args, Patterns []string
+	Resp3          bool
+}
 
 func newSearchRig() *rig {
 	r := newRig(nil)
@@ -17,11 +22,10 @@ func newSearchRig() *rig {
 }
 
 // answerSearch replies to the only relayed command, and returns it.
-func (r *rig) answerSearch(t *testing.T, reply string) indexerlink.Request {
+func (r *rig) answerSearch(t *testing.T, reply string) relayedSearch {
 	t.Helper()
 	require.Equal(t, len(r.host.searches), 1)
-	request, err := indexerlink.ParseRequest(r.host.searches[0].Encoded)
-	require.NoError(t, err)
+	request := r.host.searches[0]
 	r.host.searches = nil
 	r.s.CompleteSearch([]byte(reply))
 	r.collect()
@@ -37,7 +41,7 @@ func TestSearchKeepsItsPlaceInAPipeline(t *testing.T) {
 	r.release()
 	r.resume()
 	require.Equal(t, len(r.held), 0)
-	long := "+" + strings.Repeat("x", indexerlink.InlineReply)
+	long := "+" + strings.Repeat("x", minSharedPayload)
 	request := r.answerSearch(t, long+"\r\n")
 	expect(t, strings.Join(request.Args, " "), "ft.search i *")
 	r.release()

@@ -3,13 +3,16 @@ package respserver
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/frontend/resp"
 	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/transport/indexerlink"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
@@ -61,9 +64,6 @@ func (s *searches) init() { s.ctx, s.cancel = context.WithCancelCause(context.Ba
 
 func (s *searches) interrupt() { s.cancel(refusal(resp.ErrSearchStopped)) }
 
-// MaxSearchReply implements resp.Host.
-func (h *host) MaxSearchReply() int { return int(h.replies.longest) }
-
 // SearchDialect implements resp.Host.
 func (h *host) SearchDialect() int { return h.server().Settings().SearchDialect }
 
@@ -74,17 +74,42 @@ func (h *host) StartSearch(r resp.SearchRequest) bool {
 	if c == nil || !s.addHelper() {
 		return false
 	}
+	relay := &searchRelay{
+		conn: c, writes: r.Command.Writes(), withoutIndexes: replyWithoutIndexes(r),
+		request: indexerlink.AppendRequest(nil, r.Resp3, int(s.replies.longest), r.Patterns, r.Command.Name, r.Args),
+	}
 	ctx, cancel := context.WithCancelCause(s.searches.ctx)
-	if !r.Writes {
+	if !relay.writes {
 		c.mu.cancelSearch = func() { cancel(errClientLeft) } // the calling session holds the lock
 	}
 	go func() {
 		defer s.helpers.Done()
 		defer cancel(nil)
-		relay := searchRelay{conn: c, request: r}
 		relay.deliver(relay.fetchReply(ctx))
 	}()
 	return true
+}
+
+// maxEchoedIndexName is generous, because clients look for the whole name in the error.
+const maxEchoedIndexName = 1024
+
+var lineBreaks = strings.NewReplacer("\r", " ", "\n", " ")
+
+// replyWithoutIndexes returns the reply of a store that has no index, or nil if only the indexer knows it.
+func replyWithoutIndexes(r resp.SearchRequest) []byte {
+	switch r.Command.Name {
+	case "ft._list":
+		if r.Resp3 {
+			return []byte("~0\r\n")
+		}
+		return []byte("*0\r\n")
+	case "ft.info", "ft.dropindex":
+		return []byte("-" + indexerlink.UnknownIndex + "\r\n")
+	case "ft.search":
+		name := lineBreaks.Replace(spec.Clip(r.Args[0], maxEchoedIndexName))
+		return []byte("-" + name + indexerlink.NoSuchIndexSuffix + "\r\n")
+	}
+	return nil
 }
 
 // cancelSearchLocked ends the read that awaits the indexer, if it lasts beyond the delay.
@@ -96,25 +121,27 @@ func (c *Conn) cancelSearchLocked(delay time.Duration) {
 
 // searchRelay is one command on its way to the indexer and back.
 type searchRelay struct {
-	conn     *Conn
-	request  resp.SearchRequest
-	reserved int64 // bytes of the reply budget
+	conn           *Conn
+	request        []byte // encoded
+	writes         bool
+	withoutIndexes []byte // see replyWithoutIndexes
+	reserved       int64  // bytes of the reply budget
 }
 
 // fetchReply asks the indexer, unless that would start one for a store without indexes.
 func (r *searchRelay) fetchReply(ctx context.Context) ([]byte, error) {
 	s := r.conn.server
-	if r.request.WithoutIndexes != nil && !s.cfg.Indexer.IsRunning() {
+	if r.withoutIndexes != nil && !s.cfg.Indexer.IsRunning() {
 		exist, err := s.HasIndexes(ctx)
 		if err != nil {
 			return nil, err
 		}
 		if !exist {
-			return r.request.WithoutIndexes, nil
+			return r.withoutIndexes, nil
 		}
 	}
-	reply, err := s.cfg.Indexer.Ask(ctx, r.request.Encoded, func(size int) error { return r.reserve(ctx, int64(size)) })
-	if err != nil && r.request.Writes && !errors.Is(err, ErrNoIndexer) {
+	reply, err := s.cfg.Indexer.Ask(ctx, r.request, func(size int) error { return r.reserve(ctx, int64(size)) })
+	if err != nil && r.writes && !errors.Is(err, ErrNoIndexer) {
 		return nil, refusal(fault.Unknown.Text() + ": the indexer has not replied")
 	}
 	return reply, err

@@ -3,6 +3,7 @@ package indexerlink
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 	"time"
 )
 
@@ -65,6 +66,9 @@ type Status struct {
 
 var errMalformed = errors.New("the link to the indexer has a malformed frame")
 
+// usualHeaderBytes is enough for the part of most requests that precedes the arguments.
+const usualHeaderBytes = 64
+
 // AppendRequest appends the encoding of a request. The command's name is separate from its arguments, because
 // the client may have sent it under another one.
 func AppendRequest(b []byte, resp3 bool, maxReply int, patterns []string, name string, args [][]byte) []byte {
@@ -72,7 +76,11 @@ func AppendRequest(b []byte, resp3 bool, maxReply int, patterns []string, name s
 	if resp3 {
 		protocol = 3
 	}
-	b = append(b, protocol)
+	size := usualHeaderBytes
+	for _, arg := range args {
+		size += binary.MaxVarintLen32 + len(arg)
+	}
+	b = append(slices.Grow(b, size), protocol)
 	b = binary.AppendUvarint(b, uint64(maxReply))
 	b = binary.AppendUvarint(b, uint64(len(patterns)))
 	for _, pattern := range patterns {

@@ -43,7 +43,7 @@ func checkKeyCommands(s *searchStore, kind documentKind, pad func(documentFields
 	expectAfter(splitCommand("RENAME {k}in:a {k}in:b"), "1 {k}in:b n=2")
 	if !s.isCluster { // which has only database 0
 		expectAfter(splitCommand("MOVE {k}in:b 1"), "0")
-		s.write(splitCommand("SELECT 1"), splitCommand("MOVE {k}in:b 0"), splitCommand("SELECT 0"))
+		s.writeLines("SELECT 1", "MOVE {k}in:b 0", "SELECT 0")
 		s.expectResult("1 {k}in:b n=2", "keys", "*", "RETURN 1 n")
 	}
 
@@ -63,15 +63,12 @@ func checkSwap(s *searchStore) {
 	if s.isCluster {
 		s.Skip("a cluster has only database 0")
 	}
-	definition := hashKind.defineIndex("swap", "swap:", "n NUMERIC")
 	swap := func() { require.NoError(s.T, s.writer.Do(s.Context(), "SWAPDB", 0, 1).Err()) }
-	s.write(definition, splitCommand("HSET swap:a n 1"), splitCommand("HSET swap:b n 2"))
-	s.write(splitCommand("SELECT 1"), splitCommand("HSET swap:b n 3"), splitCommand("HSET swap:c n 4"), splitCommand("SELECT 0"))
+	s.write(hashKind.defineIndex("swap", "swap:", "n NUMERIC"))
+	s.writeLines("HSET swap:a n 1", "HSET swap:b n 2", "SELECT 1", "HSET swap:b n 3", "HSET swap:c n 4", "SELECT 0")
 	s.expectResult("2 swap:a n=1 swap:b n=2", "swap", "*", "SORTBY n")
 
-	swap() // the definitions move with their database
-	s.expectError("no such index", "FT.SEARCH", "swap", "*")
-	s.write(definition)
+	swap() // the index stays with database 0
 	s.expectResult("2 swap:b n=3 swap:c n=4", "swap", "*", "SORTBY n")
 	swap()
 	s.expectResult("2 swap:a n=1 swap:b n=2", "swap", "*", "SORTBY n")
@@ -233,7 +230,7 @@ func checkNewIndex(s *searchStore) {
 	expectComplete(create)
 
 	s.writeLine("FT.DROPINDEX new") // an equal definition takes over its rows, which miss these writes
-	s.write(splitCommand("DEL new:0"), splitCommand("DEL new:1"), splitCommand("HSET new:late n 0"))
+	s.writeLines("DEL new:0", "DEL new:1", "HSET new:late n 0")
 	documents--
 	expectComplete(create)
 

@@ -127,9 +127,11 @@ func checkSavedRows(s *searchStore) {
 	router, padding := s.routers[0], strings.Repeat("p", savedDocumentBytes)
 	file := filepath.Join(router.Dir, "search-rows")
 	s.write(hashKind.defineIndex("saved", "saved:", "state TAG"))
+	var commands [][]any
 	for n := range documents {
-		s.write([]any{"HSET", fmt.Sprint("saved:", n), "state", "old", "padding", padding})
+		commands = append(commands, []any{"HSET", fmt.Sprint("saved:", n), "state", "old", "padding", padding})
 	}
+	s.write(commands...)
 	changeDocuments := func() {
 		s.writeLine("HSET saved:%d state new", changed)
 		s.writeLine("DEL saved:%d", documents-1)
@@ -227,10 +229,12 @@ func checkMemoryLimit(s *searchStore) {
 	s.write(hashKind.defineIndex("large", "large:", fields...), hashKind.defineIndex("small", "small:", "n NUMERIC"))
 	s.expectResult("0", "large", "*", "")
 	indexer := s.awaitIndexer(s.routers[0])
+	var commands [][]any
 	for n := range documents {
 		vector := slices.Repeat([]float32{float32(n)}, dimensions)
-		s.write(hashKind.setFields(fmt.Sprint("large:", n), documentFields{"v": vector}))
+		commands = append(commands, hashKind.setFields(fmt.Sprint("large:", n), documentFields{"v": vector}))
 	}
+	s.write(commands...)
 	s.expectError("search-memory", "FT.SEARCH", "large", "*", "LIMIT", 0, 0)
 	s.writeLine("HSET large:more n 1")
 	s.writeLine("HSET small:1 n 1")

@@ -77,7 +77,8 @@ func (s *searchStore) secureRouters() {
 	require.Success(s.T)(certs.Generate(dir, []string{"127.0.0.1"}))
 	for n, p := range s.routers {
 		p.SetFlag("--clients", "off")
-		p.Args = append(p.Args, "--requirepass", password, "--cluster", "--tls-port", s.addresses[n],
+		p.Args = append(p.Args, "--requirepass", password, "--tls-port", s.addresses[n],
+			"--cluster", "--announce", strings.Join(s.addresses, ","),
 			"--tls-cert-file", in(certs.CertFile), "--tls-key-file", in(certs.KeyFile),
 			"--tls-ca-cert-file", in(certs.CAFile), "--tls-auth-clients", "yes")
 	}
@@ -230,6 +231,16 @@ func (s *searchStore) write(commands ...[]any) {
 func (s *searchStore) writeLine(format string, args ...any) {
 	s.Helper()
 	s.write(splitCommand(fmt.Sprintf(format, args...)))
+}
+
+// writeLines is like writeLine, for a pipeline.
+func (s *searchStore) writeLines(lines ...string) {
+	s.Helper()
+	var commands [][]any
+	for _, line := range lines {
+		commands = append(commands, splitCommand(line))
+	}
+	s.write(commands...)
 }
 
 func (s *searchStore) dropIndexAndDocuments(index string) {

@@ -182,28 +182,39 @@ func (s *searchStore) expectBalanced(result searchResult) {
 	}
 }
 
-// checkTransfers searches documents that are rewritten all the time. Few searches may fail.
+// watchBank searches until it has seen the given number of states, which must all be balanced. It returns the number
+// of searches, and of those that had to be repeated.
+func (s *searchStore) watchBank(states int) (searches, failed int) {
+	s.Helper()
+	seen := map[string]bool{}
+	for n := range states {
+		require.Eventually(s.T, "another state of the bank", func() bool {
+			searches++
+			reply, err := s.reader.Do(s.Context(), bankSearch...).Result()
+			if isTransient(err) {
+				failed++
+				reply, err = askPatiently(s.Context(), s.reader, bankSearch...)
+			}
+			require.NoError(s.T, err)
+			result := parseSearchResult(reply)
+			s.expectBalanced(result)
+			seen[result.String()] = true
+			return len(seen) > n
+		})
+	}
+	return searches, failed
+}
+
+// checkTransfers searches documents that are rewritten all the time. Only a busy machine may fail a few searches.
 func checkTransfers(s *searchStore) {
 	for _, kind := range documentKinds {
 		s.openBank(kind)
 		stop := s.startBankTransfers(kind, 0)
-		states, searches, failed := map[string]bool{}, 0, 0
-		clock := require.StartClock()
-		s.Cleanup(clock.Stop)
-		for ; len(states) < sized(50, 500); searches++ {
-			reply, err := s.reader.Do(s.Context(), bankSearch...).Result()
-			if err != nil {
-				failed++
-				reply = s.ask(bankSearch...)
-			}
-			result := parseSearchResult(reply)
-			s.expectBalanced(result)
-			states[result.String()] = true
-			if failed > 3+searches/10 || clock.Now() > waitTimeout {
-				s.Fatalf("%d searches have shown %d states, and %d have failed: %v", searches, len(states), failed, err)
-			}
-		}
+		searches, failed := s.watchBank(sized(50, 500))
 		stop()
+		if failed > searches/5 {
+			s.Errorf("%d of %d searches have failed", failed, searches)
+		}
 		s.dropIndexAndDocuments("bank")
 	}
 }

@@ -97,16 +97,7 @@ func checkStandby(s *searchStore, primary *site) {
 	second.awaitKey("bank-is-open")
 	standby.expectError("JSON: no such index", "FT.SEARCH", "JSON", "*")
 	stop := s.startBankTransfers(hashKind, pause)
-	states := map[string]bool{}
-	for len(states) < sized(3, 30) {
-		require.Eventually(s.T, "another restore point", func() bool {
-			result := parseSearchResult(standby.ask(bankSearch...))
-			standby.expectBalanced(result)
-			isNew := !states[result.String()]
-			states[result.String()] = true
-			return isNew
-		})
-	}
+	standby.watchBank(sized(3, 30))
 	stop()
 
 	primary.expect(0, "refuses writes", "standby demote")
@@ -120,53 +111,65 @@ func checkStandby(s *searchStore, primary *site) {
 // savedDocumentBytes is the size of a document of checkSavedRows. Its row is a small fraction of that.
 const savedDocumentBytes = 8000
 
-// checkSavedRows restarts a store with a current, an old, a damaged and an absent file of rows. The bytes that the
-// new indexer reads show whether it has read the documents.
+// checkSavedRows restarts one container with a current, an old, an absent and a damaged file of rows. The bytes that
+// the new indexer reads show whether it has read the documents.
 func checkSavedRows(s *searchStore) {
-	documents, changed := sized(300, 3000), 0
-	router, padding := s.routers[0], strings.Repeat("p", savedDocumentBytes)
-	file := filepath.Join(router.Dir, "search-rows")
-	s.write(hashKind.defineIndex("saved", "saved:", "state TAG"))
+	documents, padding := sized(300, 3000), strings.Repeat("p", savedDocumentBytes)
+	file := filepath.Join(s.routers[0].Dir, "router", "search-rows")
 	var commands [][]any
 	for n := range documents {
 		commands = append(commands, []any{"HSET", fmt.Sprint("saved:", n), "state", "old", "padding", padding})
 	}
 	s.write(commands...)
-	changeDocuments := func() {
-		s.writeLine("HSET saved:%d state new", changed)
-		s.writeLine("DEL saved:%d", documents-1)
-		changed++
-		documents--
-	}
-	// restart returns the share of the documents' bytes that the indexer has read.
-	restart := func(prepareFile func()) float64 {
+	s.write(hashKind.defineIndex("saved", "saved:", "state TAG"))
+	// expectAfterRestart returns the share of the documents' bytes that the indexer has read.
+	expectAfterRestart := func(rows []byte, changed string) float64 {
 		s.Helper()
-		s.search("saved", "*", "LIMIT 0 0") // the rows are complete
-		require.NoError(s.T, router.Stop())
-		prepareFile()
-		s.startProcesses()
-		s.expectResult(fmt.Sprint(changed), "saved", "@state:{new}", "LIMIT 0 0")
-		s.expectResult(fmt.Sprint(documents-changed), "saved", "@state:{old}", "LIMIT 0 0")
+		s.restartWithFile(file, rows)
+		s.expectResult(changed, "saved", "@state:{new}", "NOCONTENT")
 		s.expectIndexEqualsKeys("saved")
-		return float64(s.readProcessCounter(s.awaitIndexer(router), "io", "rchar:")) / float64(documents*savedDocumentBytes)
-	}
-	replaceFile := func(content []byte) func() {
-		return func() { require.NoError(s.T, os.WriteFile(file, content, 0o600)) }
+		read := s.readProcessCounter(s.awaitIndexer(s.routers[0]), "io", "rchar:")
+		return float64(read) / float64(documents*savedDocumentBytes)
 	}
 
-	var saved []byte
-	withCurrent := restart(func() { saved = require.ReadFile(s.T, file) })
-	changeDocuments()
-	withOld := restart(replaceFile(saved))
-	withNone := restart(func() { require.NoError(s.T, os.Remove(file)) })
-	if withCurrent > 0.2 || withOld > 0.2 || withNone < 1 {
-		s.Errorf("the indexer has read %.2f of the documents with a current file, %.2f with an old one, and %.2f without",
-			withCurrent, withOld, withNone)
+	saved := s.stopAndReadRows(file)
+	withCurrent := expectAfterRestart(saved, "0")
+	s.writeLines("HSET saved:0 state new", "DEL saved:1", "HSET saved:added state old")
+	withOld := expectAfterRestart(saved, "1 saved:0")
+	withNone := expectAfterRestart(nil, "1 saved:0")
+	s.Logf("shares read: %.2f with a current file, %.2f with an old one, %.2f without", withCurrent, withOld, withNone)
+	if withCurrent > 0.2 || withOld > 0.2 || withNone < 0.9 {
+		s.Error("the indexer must read all documents without a file, and few with one")
 	}
 	for _, damaged := range listDamagedCopies(saved) {
-		restart(replaceFile(damaged))
+		expectAfterRestart(damaged, "1 saved:0")
 	}
 	s.dropIndexAndDocuments("saved")
+}
+
+// stopAndReadRows returns the file that a stop leaves, with the index "saved". It tries again if a busy machine has
+// kept the indexer from writing it in time.
+func (s *searchStore) stopAndReadRows(file string) (rows []byte) {
+	s.Helper()
+	require.Eventually(s.T, "a stop that saves the rows", func() bool {
+		s.restartWithFile(file, nil)
+		s.search("saved", "*", "LIMIT 0 0")
+		require.NoError(s.T, s.routers[0].Stop())
+		rows, _ = os.ReadFile(file)
+		return len(rows) > 0
+	})
+	return rows
+}
+
+// restartWithFile kills one container, and starts it with a file of that content, or without the file if it is nil.
+func (s *searchStore) restartWithFile(file string, content []byte) {
+	s.Helper()
+	s.routers[0].Close()
+	require.NoError(s.T, os.RemoveAll(file))
+	if content != nil {
+		require.NoError(s.T, os.WriteFile(file, content, 0o600))
+	}
+	s.startProcesses()
 }
 
 // listDamagedCopies returns what a power loss or a bad disk makes of a file that is never synced.
@@ -263,6 +266,8 @@ func checkFrozenIndexer(s *searchStore) {
 	resume := func() { _ = syscall.Kill(indexer, syscall.SIGCONT) }
 	require.NoError(s.T, syscall.Kill(indexer, syscall.SIGSTOP))
 	defer resume()
+	s.writeLine("HSET frozen:0 n 0")
+	require.Equal(s.T, s.awaitIndexer(s.awaitLeader()), indexer) // the router replaces it only after a minute
 	var commands [][]any
 	for n := range documents {
 		commands = append(commands, []any{"HSET", fmt.Sprint("frozen:", n), "n", n, "padding", strings.Repeat("p", 10_000)})

@@ -103,6 +103,12 @@ func (s *searchStore) startProcesses() {
 			require.NoError(s.T, p.Start())
 		}
 	}
+	for _, address := range s.addresses { // after a refused dial, a client would pause for a second
+		require.Eventually(s.T, "the port "+address, func() bool {
+			conn, err := net.Dial("tcp", address)
+			return err == nil && conn.Close() == nil
+		})
+	}
 	s.ask("DBSIZE")
 	if s.group != nil {
 		require.NoError(s.T, testbed.WaitInSync(s.Context(), s.reader, len(s.group.Servers), waitTimeout))

@@ -144,7 +144,7 @@ func (f *fakeStore) travelLocked(ctx context.Context) {
 	if f.latency == 0 {
 		return
 	}
-	delay := time.Duration(f.random.Int64N(int64(f.latency)))
+	delay := f.latency - time.Duration(f.random.Int64N(int64(f.latency*3/4)))
 	f.Unlock()
 	defer f.Lock()
 	_ = respclient.Sleep(ctx, delay)

@@ -15,7 +15,10 @@ import (
 	"time"
 )
 
-var seeds = flag.Uint64("seeds", 24, "the number of runs of TestSearchesShowOneMoment")
+var seeds = flag.Uint64("seeds", 80, "the number of runs of TestSearchesShowOneMoment")
+
+// maxCalmMillis bounds a search while the store has no fault: about a hundred round trips.
+const maxCalmMillis = 400
 
 // moment is the content of the store from one transaction to the next.
 type moment struct {
@@ -54,7 +57,7 @@ func runModel(t *testing.T, seed uint64, latency time.Duration) {
 	m := &model{random: random, keys: pick(random, 3, 12), history: []moment{{}}}
 	m.pagedRate = pick(random, 0, 0.5, 1)
 	m.expiryRate = pick(random, 0, 0.3)
-	m.breakRate = pick(random, 0, 0.005)
+	m.breakRate = pick(random, 0, 0.01)
 	pause := pick(random, latency/4, 10*latency)
 	m.rig = startRig(t, store, func(s *indexer) { s.budget.Backlogs = pick[int64](random, 4000, 1<<20) })
 	m.create("a")
@@ -138,6 +141,10 @@ func (m *model) checkSearch(name string, withContent bool) {
 	reply := m.ask(command)
 	m.store.Lock()
 	defer m.store.Unlock()
+	if took := readStoreClock() - called; took > maxCalmMillis && m.breakRate+m.store.refusalRate == 0 {
+		m.t.Errorf("%s starved for %d ms", command, took)
+		return
+	}
 	got := flatten(reply)
 	var states []string
 	for i := first - 1; i < len(m.history); i++ {

@@ -5,11 +5,13 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"time"
 	"unicode/utf8"
 
 	"github.com/distributedstorage/ds/client"
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/ops/health"
@@ -94,7 +96,23 @@ func (d *damagedCmd) checkDatabase(ctx context.Context, c *client.Client, db int
 			cursor = fmt.Sprint(page[0])
 		}
 	}
-	return nil
+	return d.checkReservedKey(ctx, c, db, found)
+}
+
+// checkReservedKey checks the definitions of the search indexes, which SCAN omits from format level 3 on.
+func (d *damagedCmd) checkReservedKey(ctx context.Context, c *client.Client, db int, found *[]damagedKey) error {
+	wasListed := func(k damagedKey) bool { return k.DB == db && k.Key == command.IndexesKey }
+	if slices.ContainsFunc(*found, wasListed) {
+		return nil
+	}
+	kind, err := c.Do(ctx, "type", command.IndexesKey)
+	switch {
+	case err != nil && isDenied(err): // the user has only some of the keys
+		return nil
+	case err != nil || kind == "none":
+		return err
+	}
+	return d.checkKey(ctx, c, damagedKey{DB: db, Key: command.IndexesKey, Type: fmt.Sprint(kind)}, found)
 }
 
 // checkKey adds k to found if it is damaged, and then salvages it if that was requested.

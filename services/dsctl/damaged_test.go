@@ -14,6 +14,7 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/datatools/objectstore"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
 	"github.com/distributedstorage/ds/internal/test/require"
@@ -88,6 +89,36 @@ func TestDamagedCollections(t *testing.T) {
 	}
 	t.Logf("%d elements and %d members are left", len(left), len(ranked))
 	damaged(exitOK)
+}
+
+// SCAN omits the definitions of the search indexes, but they can lose pages like any hash.
+//
+//test:large
+func TestDamagedIndexDefinitions(t *testing.T) {
+	c := embedtest.New(t, embed.RouterConfig{})
+	db, ctx := redis.NewClient(&redis.Options{Addr: c.Addr(), PoolSize: 1}), t.Context()
+	defer db.Close()
+	definitions := map[string]string{}
+	for i := range 300 {
+		definitions[fmt.Sprint("index", i)] = fmt.Sprintf("%01000d", i)
+	}
+	require.NoError(t, db.Do(ctx, "DS", "ANYSIZE").Err())
+	require.NoError(t, db.HSet(ctx, command.IndexesKey, definitions).Err())
+	c.AwaitConverged()
+	survivor := c.Copies(0, command.IndexesKey)[0]
+	wiped := []int{(survivor + 1) % 3, (survivor + 2) % 3}
+	c.StopServer(wiped...)
+	for _, n := range wiped {
+		c.WipeServer(n)
+		c.StartServer(n)
+	}
+	c.AwaitConverged()
+	for _, want := range []string{command.IndexesKey, "no collection is damaged"} {
+		out, notes, status := dsctl(c.Addr(), "damaged", "--salvage")
+		if status != exitOK || !strings.Contains(out, want) {
+			t.Fatalf("status %d: %s%s", status, out, notes)
+		}
+	}
 }
 
 // checkIncompleteBackups backs up a store that has damaged keys, beside an older backup that must stay.

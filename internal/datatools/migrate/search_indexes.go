@@ -166,7 +166,7 @@ func (s *source) describeLeftIndexes(store *storeFacts) (string, error) {
 }
 
 func (s *source) listLeftIndexes(store *storeFacts) (names []string, err error) {
-	n := s.nodes[0] // each primary of a cluster has all indexes
+	n := s.nodes[0]  // each primary of a cluster has all indexes
 	if n.isStore() { // its FT._LIST would fail while its indexer does
 		if store.acceptsIndexes() {
 			return nil, nil

@@ -5,18 +5,36 @@ package engine
 import (
 	"flag"
 	"fmt"
+	"runtime"
+	"syscall"
 	"testing"
 )
 
 var documents = flag.Int("documents", 100_000, "the checkpoints of the benchmarks, which have a tenth as many vectors and articles")
 
+func cpuNanoseconds() int64 {
+	var usage syscall.Rusage
+	must(0, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+	return usage.Utime.Nano() + usage.Stime.Nano()
+}
+
+// measure runs a benchmark's loop, and also reports its CPU time, which other load on the machine distorts less.
+func measure(b *testing.B, operation func()) {
+	runtime.GC() // of what the setup has left
+	before := cpuNanoseconds()
+	for b.Loop() {
+		operation()
+	}
+	b.ReportMetric(float64(cpuNanoseconds()-before)/float64(b.N), "cpu-ns/op")
+}
+
 func benchmarkSearch(b *testing.B, x *Index, name string, hits int, args ...string) {
 	b.Run(name, func(b *testing.B) {
-		for b.Loop() {
+		measure(b, func() {
 			if r := must(search(x, 0, args...)); len(r.Hits) != hits {
 				b.Fatalf("got %d hits", len(r.Hits))
 			}
-		}
+		})
 	})
 }
 
@@ -32,22 +50,22 @@ func BenchmarkCheckpoints(b *testing.B) {
 	benchmarkSearch(b, x, "SortAll", 10, "*", "SORTBY", "ts", "DESC")
 	b.Run("Put", func(b *testing.B) {
 		key, d := checkpoints.document(0, 1)
-		for b.Loop() {
+		measure(b, func() {
 			x.Put(key, d)
-		}
+		})
 		b.ReportMetric(float64(heap)/float64(*documents), "heap-B/document")
 	})
 	b.Run("SavePiece", func(b *testing.B) {
 		var piece []byte
-		for b.Loop() {
+		measure(b, func() {
 			piece, _ = x.NewSaver().AppendNext(piece[:0])
-		}
+		})
 	})
 	b.Run("Load", func(b *testing.B) {
 		saved := save(x)
-		for b.Loop() {
+		measure(b, func() {
 			must(load(x.Definition(), saved))
-		}
+		})
 		b.ReportMetric(float64(len(saved))/float64(*documents), "saved-B/document")
 	})
 }

@@ -21,20 +21,41 @@ func (c *cell) reset() {
 	*c = cell{texts: recycle(c.texts), numbers: recycle(c.numbers), vectors: recycle(c.vectors)}
 }
 
+func (c *cell) size() int {
+	n := 8*len(c.numbers) + 4*len(c.vectors)
+	for _, text := range c.texts {
+		n += len(text) + 1
+	}
+	return n
+}
+
 // extract fills one cell for each field from a document. The cells alias its content.
 func (d *Definition) extract(cells []cell, document *command.Document) error {
+	size := 0
+	check := func(f *field, err error) error {
+		size += cells[f.position].size()
+		if err != nil {
+			return errorf("%v (field `%s`)", err, f.name)
+		}
+		if size > maxRowBytes {
+			return errorf("the indexed values of a document are limited to %d bytes", maxRowBytes)
+		}
+		return nil
+	}
 	if d.json {
 		for _, f := range d.fields {
-			if err := cells[f.position].addMatches(f, document.Content); err != nil {
-				return errorf("%v (field `%s`)", err, f.name)
+			err := cells[f.position].addMatches(f, document.Content)
+			if err = check(f, err); err != nil {
+				return err
 			}
 		}
 		return nil
 	}
 	for name, value := range document.Fields() {
 		for _, f := range d.bySource[string(name)] {
-			if err := cells[f.position].addValue(f, value); err != nil {
-				return errorf("%v (field `%s`)", err, f.name)
+			err := cells[f.position].addValue(f, value)
+			if err = check(f, err); err != nil {
+				return err
 			}
 		}
 	}

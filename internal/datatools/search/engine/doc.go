@@ -16,4 +16,6 @@
 //
 // The methods that change an Index need exclusive access. All others may run concurrently. The text of an error is
 // one line, and is meant for the client.
+//
+//test:norace
 package engine

@@ -14,6 +14,10 @@ const (
 	maxDimension       = 32768
 )
 
+// maxRowBytes limits the values of a row, which can exceed its document because fields may overlap. It lets the
+// largest document be indexed both as a tag and as a text.
+const maxRowBytes = 128 << 20
+
 // The limits of a query.
 const (
 	maxQueryBytes = 8 << 20 // with the value of a parameter at each use
@@ -25,6 +29,7 @@ const (
 	maxReturnFields = 1024
 	maxReturnBytes  = 1 << 20   // of the names and paths after RETURN
 	maxResultBytes  = 256 << 20 // of the keys, sort keys and distances of a page
+	maxReturnWork   = 16 << 30  // the bytes of a page's documents, times the number of fields after RETURN
 )
 
 // The errors for limits that the caller sets.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -116,6 +117,26 @@ func TestReplyIsBounded(t *testing.T) {
 	}
 }
 
+func TestFieldsDoNotMultiplyTheCostOfALargeDocument(t *testing.T) {
+	d := hashOf(1, "large", strings.Repeat("x", 1<<20))
+	x := newIndex("SCHEMA " + repeat("large AS f%d TAG ", maxFields))
+	x.Put("k", d)
+	if s := x.Stats(); !strings.Contains(s.LastFailure, fmt.Sprint(maxRowBytes)) || s.Memory > 1<<20 {
+		t.Errorf("got %+v", s)
+	}
+
+	const hits = maxReturnWork / maxReturnFields >> 20
+	x = newIndex("SCHEMA t TAG")
+	for i := range hits {
+		x.Put(fmt.Sprint(i), d)
+	}
+	r := must(search(x, 0, split(fmt.Sprint("* LIMIT 0 100 RETURN ", maxReturnFields, repeat(" f%d", maxReturnFields)))...))
+	_, err := r.AppendReply(nil, false, slices.Repeat([]*command.Document{d}, hits), math.MaxInt)
+	if !errors.Is(err, ErrReplyTooLarge) {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestResultOutlivesItsRows(t *testing.T) {
 	x := sampleIndex()
 	args := split("`*=>[KNN 2 @v $v AS d]` PARAMS 2 v f32:1,2,3 RETURN 1 d SORTBY title WITHSORTKEYS")
@@ -131,6 +152,8 @@ func TestResultOutlivesItsRows(t *testing.T) {
 }
 
 // The race detector finds a reader that writes to the index or to the query.
+//
+//test:race
 func TestReadersShareAnIndex(t *testing.T) {
 	x := articles.build(600)
 	q := must(ParseQuery(x.Definition(), split("`(word0|word1*) -\"word2 word3\" @labels:{news}` WITHSCORES")))

@@ -93,9 +93,9 @@ func liveHeap() int64 {
 
 func TestMemoryIsAccountedAndFlat(t *testing.T) {
 	for _, c := range []struct {
-		name                   string
-		workload               workload
-		documents, maxRowBytes int
+		name                string
+		workload            workload
+		documents, rowBytes int
 	}{
 		{"checkpoints", checkpoints, 4000, 600},
 		{"articles", articles, 2000, 1800},
@@ -113,8 +113,8 @@ func TestMemoryIsAccountedAndFlat(t *testing.T) {
 				return heap
 			}
 			first := measure("after the build")
-			if first > int64(c.documents*c.maxRowBytes) {
-				t.Errorf("a row takes more than %d bytes", c.maxRowBytes)
+			if first > int64(c.documents*c.rowBytes) {
+				t.Errorf("a row takes more than %d bytes", c.rowBytes)
 			}
 			c.workload.write(x, c.documents, 1)
 			settled := measure("after one rewrite")

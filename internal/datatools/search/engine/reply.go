@@ -23,6 +23,13 @@ func (r *Result) AppendReply(b []byte, resp3 bool, documents []*command.Document
 	} else if len(documents) != len(r.Hits) || slices.Contains(documents, nil) {
 		return b, errorf("ERR a hit lacks its document")
 	}
+	var work int64
+	for _, d := range documents {
+		work += int64(len(d.Content)) * int64(len(r.query.outputs))
+	}
+	if work > maxReturnWork {
+		return b, ErrReplyTooLarge
+	}
 	w := newReplyWriter(r.query, writer{b: b, resp3: resp3}, maxBytes)
 	w.begin(r)
 	for i := 0; i < len(r.Hits) && w.err == nil; i++ {

@@ -180,7 +180,7 @@ func (d *Definition) parseField(a *arguments) *field {
 	}
 	for f.parseOption(a) {
 	}
-	if f.has(sortable) && (f.kind == numericField || f.has(caseSensitive)) {
+	if f.has(sortable) && (d.json || f.kind == numericField || f.has(caseSensitive)) { // as in Redis
 		f.flags |= unnormalized
 	}
 	return f

@@ -8,8 +8,8 @@ import (
 
 // AppendInfo appends the reply of FT.INFO as of now, in Unix milliseconds.
 //
-// Clients read it by position: RedisVL the definition and the attributes, and node-redis 4 the first 24 pairs. So
-// those are Redis', in its order, and the figures of structures that this index lacks are 0.
+// Clients read it by position: RedisVL the definition and the attributes, go-redis the cursors, and node-redis 4 the
+// first 24 pairs. So those are Redis', in its order, and the figures of structures that this index lacks are 0.
 func (x *Index) AppendInfo(b []byte, name string, resp3 bool, now int64) []byte {
 	d := x.definition
 	s := x.countRows(x.withoutExpired(x.indexed, now), x.withoutExpired(x.failed, now))
@@ -28,12 +28,8 @@ func (x *Index) AppendInfo(b []byte, name string, resp3 bool, now int64) []byte 
 	w.key("hash_indexing_failures").integer(s.Failures)
 	w.key("indexing").integer(0) // an incomplete index does not answer
 	w.key("percent_indexed").double(1)
-	w.key("gc_stats").pairs(1)
-	w.texts("bytes_collected")
-	w.integer(0)
-	w.key("cursor_stats").pairs(1)
-	w.texts("global_idle")
-	w.integer(0)
+	w.key("gc_stats").zeros("bytes_collected")
+	w.key("cursor_stats").zeros("global_idle", "global_total", "index_capacity", "index_total")
 	if d.ownStopwords {
 		w.key("stopwords_list").list(slices.Sorted(maps.Keys(d.stopwords)))
 	}
@@ -60,6 +56,15 @@ func (w *mapWriter) key(name string) *writer {
 	w.count++
 	w.texts(name)
 	return &w.writer
+}
+
+// zeros appends a map in which each name has the value 0.
+func (w *writer) zeros(names ...string) {
+	w.pairs(len(names))
+	for _, name := range names {
+		w.texts(name)
+		w.integer(0)
+	}
 }
 
 func megabytes(bytes int) float64 { return float64(bytes) / (1 << 20) }

@@ -78,7 +78,7 @@ func (s *searchStore) secureRouters() {
 	for n, p := range s.routers {
 		p.SetFlag("--clients", "off")
 		p.Args = append(p.Args, "--requirepass", password, "--tls-port", s.addresses[n],
-			"--cluster", "--announce", strings.Join(s.addresses, ","),
+			"--cluster=true", "--announce", strings.Join(s.addresses, ","),
 			"--tls-cert-file", in(certs.CertFile), "--tls-key-file", in(certs.KeyFile),
 			"--tls-ca-cert-file", in(certs.CAFile), "--tls-auth-clients", "yes")
 	}

@@ -5,8 +5,8 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/indexerlink"
 )
 
-// checkSearch returns the state of this router's indexer, or nil if the store has no index. It does not block.
-func (c *Config) checkSearch() *health.Search {
+// CheckSearch returns the state of this router's indexer, or nil if the store has no index. It does not block.
+func (c *Config) CheckSearch() *health.Search {
 	return evaluateIndexer(c.Indexer.State(), c.SearchMemory)
 }
 

@@ -126,6 +126,22 @@ func (r *Report) AddSearch(s *Search) {
 	}
 }
 
+// DescribeFailure returns the headline of a problem that needs the operator, or "" if there is none. s may be nil.
+func (s *Search) DescribeFailure() string {
+	if s == nil || s.State != SearchFailing {
+		return ""
+	}
+	return s.problems[slices.IndexFunc(s.problems, func(p Problem) bool { return p.Level != Healing })].Say
+}
+
+// AddFollowerSearch adds a follower's result of DescribeFailure, unless the leader has the same problem.
+func (r *Report) AddFollowerSearch(router int, failure string) {
+	if failure != "" && failure != r.Search.DescribeFailure() {
+		r.Add(Problem{Needy, fmt.Sprintf("Router %d could not answer searches", router),
+			"Clients are affected once it leads. It reports: " + printable(failure) + ". Read its log, and check its memory."})
+	}
+}
+
 func (s *Search) addProblem(level Level, say, about string) {
 	s.problems = append(s.problems, Problem{level, say, about})
 }

@@ -90,3 +90,16 @@ func TestListedIndexesAreBoundedAndDistinct(t *testing.T) {
 	require.Equal(t, names["ready999"], true)
 	require.Equal(t, s.Count, 1009)
 }
+
+func TestSearchFailureOfAFollower(t *testing.T) {
+	down, starting := EvaluateSearch(&SearchFacts{Down: true}), EvaluateSearch(&SearchFacts{})
+	var r Report
+	r.AddFollowerSearch(1, starting.DescribeFailure())
+	require.Equal(t, len(r.Problems), 0)
+	r.AddFollowerSearch(1, down.DescribeFailure())
+	require.Equal(t, r.Level, Needy)
+	require.Equal(t, strings.Contains(r.About, "The indexer does not run"), true)
+	r.AddSearch(down)
+	r.AddFollowerSearch(2, down.DescribeFailure())
+	require.Equal(t, len(r.Problems), 2)
+}

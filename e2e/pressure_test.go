@@ -18,6 +18,7 @@ import (
 
 var (
 	pressureFor   = flag.Duration("pressure", 8*time.Second, "time for which the clients of TestAllBudgetsUnderPressure start new rounds")
+	pressureIndex = flag.Bool("pressure-index", false, "give TestAllBudgetsUnderPressure a search index that fills its memory")
 	pressureImage = flag.String("pressure-image", "ds:local", "image that TestAllBudgetsUnderPressure runs")
 )
 
@@ -47,6 +48,9 @@ func TestAllBudgetsUnderPressure(t *testing.T) {
 	})
 	defer db.Close()
 	require.NoError(t, fillForPressure(t.Context(), db))
+	if *pressureIndex {
+		fillSearchMemory(t, db)
+	}
 
 	until := time.Now().Add(*pressureFor)
 	var clients sync.WaitGroup

@@ -30,3 +30,26 @@ func awaitSearch(t *testing.T, db *redis.Client) {
 		return err
 	}))
 }
+
+// fillSearchMemory adds vectors to an index until the status warns that its memory is nearly full.
+func fillSearchMemory(t *testing.T, db *redis.Client) {
+	const dimensions, batch = 1024, 50
+	ctx := t.Context()
+	require.NoError(t, db.Do(ctx, "FT.CREATE", "vectors", "PREFIX", 1, "vector:", "SCHEMA",
+		"v", "VECTOR", "FLAT", 6, "TYPE", "FLOAT32", "DIM", dimensions, "DISTANCE_METRIC", "L2").Err())
+	vector := strings.Repeat("\x00\x00\x80\x3f", dimensions)
+	written := 0
+	require.NoError(t, testbed.Retry(ctx, maxPressureWait, "the memory for search is nearly full", func(ctx context.Context) error {
+		pipe := db.Pipeline()
+		for range batch {
+			pipe.HSet(ctx, fmt.Sprint("vector:", written), "v", vector)
+			written++
+		}
+		require.Success(t)(pipe.Exec(ctx))
+		if !strings.Contains(db.Info(ctx, "report").Val(), "The memory for search is nearly full") {
+			return fmt.Errorf("%d vectors leave room", written)
+		}
+		return nil
+	}))
+	t.Log(db.Info(ctx, "search").Val())
+}

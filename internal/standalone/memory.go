@@ -26,6 +26,8 @@ const (
 	workingBytes, dumpBytes = 21 << 20, 17 << 20
 	// Without spareBytes more, a dump under heavy writes makes the kernel page out the program's code.
 	spareBytes = 4 << 20
+	// codeBytes is the part of dumpBytes that the program's code takes. An automatic dump waits for the rest.
+	codeBytes = 12 << 20
 )
 
 // usualKeyBytes returns the memory for keys, above which the servers refuse new ones.
@@ -87,12 +89,13 @@ func (m memoryPlan) heapBytes(live int64) int64 {
 // heapLimit returns the Go runtime's memory limit, given its usual value and the bytes that the indexer may use.
 // A small container raises it while keys or requests fill it: a fixed limit that allows for the most keys would let
 // garbage take the memory of the value caches and of a dump. The indexer takes the memory of those caches first,
-// and then that of garbage.
+// and then that of garbage, even if the collector must then run all the time.
 func (m memoryPlan) heapLimit(usual, live, indexer int64) int64 {
 	if m >= 2*maxSmall && indexer == 0 {
 		return usual
 	}
-	return max(min(usual, int64(m/4*3)-indexer), m.heapBytes(live))
+	needed := min(m.heapBytes(live), int64(m-codeBytes)-indexer)
+	return max(min(usual, int64(m/4*3)-indexer), needed)
 }
 
 // liveHeap is the size of the process's heap after the latest garbage collection, and indexerMemory is what its

@@ -18,6 +18,7 @@ func TestIndexerFitsBesideTheStore(t *testing.T) {
 				t.Fatalf("%d MiB with a live heap of %d MiB: the heap's limit is %d MiB, and %d MiB are used", m>>20, live>>20, heap>>20, used>>20)
 			}
 		}
+		require.Equal(t, m.heapLimit(usual, int64(m), indexer)+indexer < int64(m), true)
 		require.Equal(t, m.heapLimit(usual, 0, 0), usual)
 		require.Equal(t, m.cacheRoom(0, 0)-m.cacheRoom(0, indexer), indexer)
 	}

@@ -16,6 +16,7 @@ type evaluation struct {
 	index   *Index
 	live    *roaring.Bitmap // the indexed rows that have not expired
 	scratch []float32
+	touched float32 // keeps the compiler from removing the reads of vectorColumn.touch
 }
 
 func (e *evaluation) text(f *field) *textColumn { return e.index.columns[f.position].(*textColumn) }

@@ -63,7 +63,7 @@ func (e *evaluation) restrictToKeys(keys []string) *roaring.Bitmap {
 // keepNearest applies KNN to the rows that have passed the filter, so it finds as many as there are.
 func (e *evaluation) keepNearest(c *vectorClause, rows *roaring.Bitmap) *roaring.Bitmap {
 	nearest := roaring.New()
-	for _, best := range e.selectFirst(rows, c.count, e.byDistance(c)) {
+	for _, best := range e.selectFirst(rows, c.count, e.byDistanceInBatches(c, rows)) {
 		if !best.missing {
 			nearest.Add(best.row)
 		}

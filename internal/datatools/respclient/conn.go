@@ -231,8 +231,12 @@ func (c *Conn) keepAlive() {
 type timedSocket struct{ *Conn }
 
 func (s timedSocket) Read(p []byte) (int, error) {
+	tick := silenceTick
+	if s.Quiet {
+		tick = time.Second
+	}
 	for {
-		_ = s.socket.SetReadDeadline(time.Now().Add(silenceTick))
+		_ = s.socket.SetReadDeadline(time.Now().Add(tick))
 		if n, err := s.socket.Read(p); n > 0 {
 			s.silence.Store(0)
 			return n, nil
@@ -242,7 +246,7 @@ func (s timedSocket) Read(p []byte) (int, error) {
 		s.mu.Lock()
 		due := len(s.mu.due) > 0 && !s.unsent.Load()
 		s.mu.Unlock()
-		if timeout := s.ReplyTimeout(); due && s.silence.Add(int64(silenceTick)) > int64(timeout) {
+		if timeout := s.ReplyTimeout(); due && s.silence.Add(int64(tick)) > int64(timeout) {
 			return 0, s.lose(fmt.Errorf("%w within %s (--timeout)", ErrSilent, timeout))
 		}
 	}

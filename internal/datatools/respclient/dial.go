@@ -37,6 +37,9 @@ type Options struct {
 	ReplyTimeout func() time.Duration
 	AnySlot      bool // send DS ANYSLOT, for a store with --cluster
 	AnySize      bool // send DS ANYSIZE
+	// Quiet saves the CPU time of an idle connection, for a server that never closes it as idle. It sends no
+	// pings, and counts silence in seconds.
+	Quiet bool
 }
 
 // Dial connects and logs in. The connection ends with the context. The error is an *endpoint.Error, which
@@ -58,7 +61,9 @@ func open(ctx context.Context, socket net.Conn, o Options) *Conn {
 	c := &Conn{Options: o, Peer: socket.RemoteAddr().String(), socket: socket, answered: make(chan struct{}, 1), ended: make(chan struct{})}
 	c.out = bufio.NewWriterSize(timedSocket{c}, writeBytes)
 	c.tasks.Go(func() { c.readLoop(ctx) })
-	c.tasks.Go(c.keepAlive)
+	if !o.Quiet {
+		c.tasks.Go(c.keepAlive)
+	}
 	return c
 }
 

@@ -11,7 +11,7 @@ import (
 const (
 	// storeTimeout is far above the store's own deadlines, so that its errors arrive first.
 	storeTimeout = 30 * time.Second
-	// idleConnTime is how long unused connections are kept. Each costs memory, and CPU time for its pings.
+	// idleConnTime is how long unused connections are kept. Each costs memory, also in the router.
 	idleConnTime = 5 * time.Second
 )
 
@@ -32,6 +32,7 @@ func newConnPool(ctx context.Context, e respclient.Endpoint, size int) *connPool
 		ConnectTimeout: storeTimeout,
 		ReplyTimeout:   func() time.Duration { return storeTimeout },
 		AnySlot:        true,
+		Quiet:          true,
 	}
 	p := &connPool{slots: make(chan struct{}, size)}
 	p.dial = func() (*respclient.Conn, error) { return respclient.Dial(ctx, e, options) }

@@ -304,6 +304,7 @@ func TestLargeRepliesTakeTurns(t *testing.T) {
 		}
 		clients.Wait()
 		r.expectError("ft.search a * LIMIT 0 20", "--search-memory", "LIMIT")
+		require.Equal(t, len(r.ask("ft.search a * LIMIT 0 20 RETURN 1 t").Items), 41)
 		synctest.Wait()
 		require.Equal(t, r.replies.shared.Load()+int64(len(r.replies.large)), 0)
 	})

@@ -6,12 +6,12 @@ import (
 )
 
 var (
-	errReplyTooLarge = errors.New("ERR the documents of this page are too large for --search-memory: use a smaller LIMIT, or NOCONTENT")
+	errReplyTooLarge = errors.New("ERR this page is too large for --search-memory: use a smaller LIMIT, or RETURN fewer fields")
 	// errCrowded means that a request must wait for its turn to hold a large reply.
 	errCrowded = errors.New("the memory for replies is in use")
 )
 
-// replyMemory bounds the documents and replies that requests hold. They share a small amount, and one request at a
+// replyMemory bounds the replies that requests hold. They share a small amount, and one request at a
 // time may hold more. That request never waits for memory, so there is no deadlock.
 type replyMemory struct {
 	sharedLimit int64

@@ -32,21 +32,25 @@ func (s *indexer) answer(call *indexerlink.Call) {
 	r := &request{indexer: s, call: call, memory: allowance{memory: &s.replies}, ticker: time.NewTicker(waitTick)}
 	defer r.ticker.Stop()
 	defer r.memory.release()
-	reply, err := r.execute()
+	reply, err := r.guard(r.execute)
 	if err != nil {
 		reply = []byte("-" + lineJoiner.Replace(err.Error()) + "\r\n")
 	}
 	call.Reply(reply)
 }
 
-// execute turns a panic into an error. That is safe, because a request changes no row and unlocks by defer.
-func (r *request) execute() (reply []byte, err error) {
+// guard turns a panic into an error. That is safe, because a request changes no row and unlocks by defer.
+func (r *request) guard(run func() ([]byte, error)) (result []byte, err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			r.note(fmt.Sprintf("%s has failed: %v\n%s", r.call.Args[0], cause, debug.Stack()))
 			err = fmt.Errorf("ERR the command has failed by an internal error, which the router's log shows: %v", cause)
 		}
 	}()
+	return run()
+}
+
+func (r *request) execute() ([]byte, error) {
 	switch args := r.call.Args; args[0] {
 	case "ft._list":
 		return r.listIndexes()

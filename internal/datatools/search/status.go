@@ -26,7 +26,7 @@ func (s *indexer) reportStatus(ctx context.Context, link *indexerlink.Child) {
 			status.Memory = measureProcess()
 			_ = link.Report(status) // Serve notices a failure
 		}
-		if respclient.Sleep(ctx, indexerlink.StatusInterval/2) != nil {
+		if respclient.Sleep(ctx, indexerlink.StatusInterval*9/10) != nil {
 			return
 		}
 	}

@@ -45,7 +45,7 @@ func NewBudget(limit int64) Budget {
 	}
 }
 
-// LargeReply returns the bytes of documents that one request at a time may hold, while the rows take rowBytes. It
+// LargeReply returns the bytes of hits that one request at a time may hold, while the rows take rowBytes. It
 // borrows a third of the rows' spare memory, because the encoded reply needs as much again, and leaves garbage.
 func (b Budget) LargeReply(rowBytes int64) int64 { return max(b.Document, (b.Rows-rowBytes)/3) }
 

@@ -201,7 +201,7 @@ func (s *script) run(t *testing.T, d *datadriven.TestData, line string) (string,
 	if d.Cmd == "keys" {
 		return fmt.Sprint(r.Total, keys), nil
 	}
-	return formatReply(parseReply(t, must(r.AppendReply(nil, d.HasArg("resp3"), documents, math.MaxInt)))), nil
+	return formatReply(parseReply(t, must(appendReply(r, nil, d.HasArg("resp3"), documents, math.MaxInt)))), nil
 }
 
 func (s *script) put(key string, d *command.Document) (failure string) {
@@ -223,4 +223,18 @@ func (s *script) describe(t *testing.T, resp3 bool) string {
 		lines = append(lines, pair[0].Text+" "+formatReply(pair[1]))
 	}
 	return strings.Join(lines, "\n")
+}
+
+// appendReply renders one document for each hit, and appends the reply.
+func appendReply(r *Result, b []byte, resp3 bool, documents []*command.Document, maxBytes int) ([]byte, error) {
+	var contents [][]byte
+	renderer := r.NewRenderer(resp3, maxBytes)
+	for i := 0; i < len(documents) && r.NeedsDocuments(); i++ {
+		content, err := renderer.Render(i, documents[i])
+		if err != nil {
+			return b, err
+		}
+		contents = append(contents, content)
+	}
+	return r.AppendReply(b, resp3, contents, maxBytes)
 }

@@ -22,7 +22,7 @@ func checkSearch(t *testing.T, x *Index, d *command.Document, args ...string) {
 	for _, resp3 := range []bool{false, true} {
 		var reply []byte
 		if err == nil {
-			reply, err = r.AppendReply(nil, resp3, slices.Repeat([]*command.Document{d}, len(r.Hits)), 1<<20)
+			reply, err = appendReply(r, nil, resp3, slices.Repeat([]*command.Document{d}, len(r.Hits)), 1<<20)
 		}
 		if err != nil {
 			checkError(t, err)

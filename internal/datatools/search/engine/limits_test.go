@@ -106,10 +106,10 @@ func TestReplyIsBounded(t *testing.T) {
 	x.Put("k", d)
 	r := must(search(x, 0, "*"))
 	for _, resp3 := range []bool{false, true} {
-		size := len(must(r.AppendReply(nil, resp3, []*command.Document{d}, math.MaxInt)))
-		must(r.AppendReply([]byte("before"), resp3, []*command.Document{d}, size))
+		size := len(must(appendReply(r, nil, resp3, []*command.Document{d}, math.MaxInt)))
+		must(appendReply(r, []byte("before"), resp3, []*command.Document{d}, size))
 		for _, limit := range []int{100, size - 1} {
-			b, err := r.AppendReply([]byte("before"), resp3, []*command.Document{d}, limit)
+			b, err := appendReply(r, []byte("before"), resp3, []*command.Document{d}, limit)
 			if string(b) != "before" || !errors.Is(err, ErrReplyTooLarge) {
 				t.Errorf("a reply of %d bytes with a limit of %d: %v", size, limit, err)
 			}

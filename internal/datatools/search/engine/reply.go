@@ -1,11 +1,9 @@
 package engine
 
 import (
-	"math"
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/command/jsondoc"
 )
 
 // NeedsDocuments reports whether the reply shows anything that only the documents have.
@@ -15,61 +13,39 @@ func (r *Result) NeedsDocuments() bool {
 	return !q.noContent && (q.allHashFields || slices.ContainsFunc(q.outputs, readsDocument))
 }
 
-// AppendReply appends the reply of FT.SEARCH. If NeedsDocuments is true, documents must have one for each hit, in the
-// hit's version. If the reply would exceed maxBytes, AppendReply returns b and ErrReplyTooLarge.
-func (r *Result) AppendReply(b []byte, resp3 bool, documents []*command.Document, maxBytes int) ([]byte, error) {
-	if !r.NeedsDocuments() {
-		documents = nil
-	} else if len(documents) != len(r.Hits) || slices.Contains(documents, nil) {
+// AppendReply appends the reply of FT.SEARCH. If NeedsDocuments is true, contents must have the result of a Renderer
+// for each hit. If the reply would exceed maxBytes, AppendReply returns b and ErrReplyTooLarge.
+func (r *Result) AppendReply(b []byte, resp3 bool, contents [][]byte, maxBytes int) ([]byte, error) {
+	given := r.NeedsDocuments()
+	if given && (len(contents) != len(r.Hits) || slices.ContainsFunc(contents, func(c []byte) bool { return c == nil })) {
 		return b, errorf("ERR a hit lacks its document")
 	}
-	var work int64
-	for _, d := range documents {
-		work += int64(len(d.Content)) * int64(len(r.query.outputs))
-	}
-	if work > maxReturnWork {
-		return b, ErrReplyTooLarge
-	}
-	w := newReplyWriter(r.query, writer{b: b, resp3: resp3}, maxBytes)
+	w := replyWriter{writer: writer{b: b, resp3: resp3}, query: r.query}
+	renderer := r.NewRenderer(resp3, maxBytes)
 	w.begin(r)
-	for i := 0; i < len(r.Hits) && w.err == nil; i++ {
-		w.appendHit(&r.Hits[i], elementOrZero(documents, uint32(i)))
+	for i := 0; i < len(r.Hits) && len(w.b)-len(b) <= maxBytes; i++ {
+		var content []byte
+		var err error
+		if given {
+			content = contents[i]
+		} else if !r.query.noContent {
+			content, err = renderer.Render(i, nil)
+		}
+		if err != nil {
+			return b, err
+		}
+		w.appendHit(&r.Hits[i], content)
 	}
 	w.end(r)
-	if w.err != nil {
-		return b, w.err
+	if len(w.b)-len(b) > maxBytes {
+		return b, ErrReplyTooLarge
 	}
 	return w.b, nil
 }
 
 type replyWriter struct {
 	writer
-	query    *Query
-	paths    []jsondoc.Path // for each output
-	start    int            // of the reply in b
-	maxBytes int
-	content  writer // of the current hit
-	fields   int    // in content
-	err      error
-}
-
-func newReplyWriter(q *Query, out writer, maxBytes int) *replyWriter {
-	w := &replyWriter{writer: out, query: q, start: len(out.b), maxBytes: maxBytes}
-	w.paths = make([]jsondoc.Path, len(q.outputs))
-	for i, out := range q.outputs {
-		if q.definition.json && out.yield == fromDocument {
-			w.paths[i], _ = jsondoc.ParsePath([]byte(out.source), new(jsondoc.Meter)) // it was checked before
-		}
-	}
-	return w
-}
-
-// reserve reports whether the reply has room for more bytes. Otherwise the reply fails.
-func (w *replyWriter) reserve(bytes int) bool {
-	if w.err == nil && len(w.b)-w.start+len(w.content.b)+bytes > w.maxBytes {
-		w.err = ErrReplyTooLarge
-	}
-	return w.err == nil
+	query *Query
 }
 
 // countHitParts returns the number of values that each hit has in RESP2.
@@ -99,10 +75,9 @@ func (w *replyWriter) end(r *Result) {
 		w.status("warning")
 		w.array(0)
 	}
-	w.reserve(0)
 }
 
-func (w *replyWriter) appendHit(h *Hit, d *command.Document) {
+func (w *replyWriter) appendHit(h *Hit, content []byte) {
 	q := w.query
 	if w.resp3 {
 		w.pairs(q.countHitParts() + 1)
@@ -123,99 +98,10 @@ func (w *replyWriter) appendHit(h *Hit, d *command.Document) {
 	}
 	if !q.noContent {
 		w.label("extra_attributes")
-		w.appendContent(h, d)
+		w.b = append(w.b, content...)
 	}
 	if w.resp3 {
 		w.status("values")
 		w.array(0)
 	}
-	w.reserve(0)
-}
-
-// appendContent appends the map of a hit's fields. It omits those that the hit lacks.
-func (w *replyWriter) appendContent(h *Hit, d *command.Document) {
-	const distanceDigits = 12 // as in Redis
-	q := w.query
-	for i, out := range q.outputs {
-		switch {
-		case w.err != nil:
-			return
-		case out.yield == fromDocument && q.definition.json:
-			w.addMatches(out.name, w.paths[i], d)
-		case out.yield == fromDocument:
-			w.addHashField(out, d)
-		case !math.IsNaN(h.distances[out.yield]):
-			w.addField([]byte(out.name), []byte(formatNumber(h.distances[out.yield], distanceDigits)))
-		}
-	}
-	if q.allHashFields {
-		for name, value := range d.Fields() {
-			if !q.hasOutput(string(name)) {
-				w.addField(name, value)
-			}
-		}
-	}
-	w.pairs(w.fields)
-	w.b = append(w.b, w.content.b...)
-	w.content.b = w.content.b[:0]
-	w.fields = 0
-}
-
-func (w *replyWriter) addField(name, value []byte) {
-	if w.reserve(len(name) + len(value)) {
-		w.content.bytes(name)
-		w.content.bytes(value)
-		w.fields++
-	}
-}
-
-func (w *replyWriter) addHashField(out output, d *command.Document) {
-	for name, value := range d.Fields() {
-		if string(name) == out.source {
-			w.addField([]byte(out.name), value)
-			return
-		}
-	}
-}
-
-// addMatches adds the first match of a path as a plain value, or from dialect 3 on, all of them as a JSON array.
-func (w *replyWriter) addMatches(name string, path jsondoc.Path, d *command.Document) {
-	doc := jsondoc.Open(d.Content, new(jsondoc.Meter))
-	if w.query.multiValued {
-		w.addAllMatches(name, path, &doc)
-	} else if n, found := doc.First(path); found && doc.Kind(n) != jsondoc.Null {
-		w.addField([]byte(name), plainValue(&doc, n))
-	}
-	if err := doc.Err(); err != nil {
-		w.err = errorf("ERR RETURN %s: %v", name, err)
-	}
-}
-
-func (w *replyWriter) addAllMatches(name string, path jsondoc.Path, doc *jsondoc.Doc) {
-	array := []byte{'['}
-	for n := range doc.Select(path) {
-		value := doc.Value(n)
-		if !w.reserve(len(array) + len(value)) {
-			return
-		}
-		array = append(append(array, value...), ',')
-	}
-	if len(array) > 1 {
-		array[len(array)-1] = ']'
-		w.addField([]byte(name), array)
-	}
-}
-
-// plainValue returns a string without its quotes, a boolean as 0 or 1, and anything else as JSON.
-func plainValue(doc *jsondoc.Doc, n jsondoc.Node) []byte {
-	value := doc.Value(n)
-	switch {
-	case doc.Kind(n) == jsondoc.String:
-		return doc.Unquote(value)
-	case string(value) == "true":
-		return []byte("1")
-	case string(value) == "false":
-		return []byte("0")
-	}
-	return value
 }

@@ -12,9 +12,13 @@ import (
 	"github.com/distributedstorage/ds/internal/datatools/search/engine"
 )
 
-// While no request waits, the pause between two cuts doubles from busyPause to idlePause as long as they have no
-// changes. The store's log must hold the writes of one pause.
-const busyPause, idlePause = 20 * time.Millisecond, 200 * time.Millisecond
+// While no request waits, the pause between two cuts halves after a batch of more than largeBatch changes, and
+// doubles after another. So the writes share the router's fixed cost of a cut, while a search finds few changes to
+// apply. The store's log must hold the writes of one pause.
+const (
+	busyPause, idlePause = 20 * time.Millisecond, 200 * time.Millisecond
+	largeBatch           = 256
+)
 
 // intake takes the cuts.
 type intake struct {
@@ -37,7 +41,7 @@ func (s *indexer) runIntake(ctx context.Context) {
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
 	for ctx.Err() == nil {
-		changed, err := in.takeCut(ctx)
+		large, err := in.takeCut(ctx)
 		s.mu.Lock()
 		s.mu.storeErr = err
 		s.mu.intakeAt = time.Now()
@@ -47,9 +51,10 @@ func (s *indexer) runIntake(ctx context.Context) {
 			continue
 		}
 		outage = respclient.Outage{}
-		pause = min(2*pause, idlePause)
-		if changed {
-			pause = busyPause
+		if large {
+			pause = max(pause/2, busyPause)
+		} else {
+			pause = min(2*pause, idlePause)
 		}
 		timer.Reset(pause)
 		select {
@@ -60,8 +65,8 @@ func (s *indexer) runIntake(ctx context.Context) {
 	}
 }
 
-// takeCut takes one cut and delivers it. It reports whether the cut had changes.
-func (in *intake) takeCut(ctx context.Context) (changed bool, err error) {
+// takeCut takes one cut and delivers it. It reports whether the batch was large, or broken as after an overflow.
+func (in *intake) takeCut(ctx context.Context) (large bool, err error) {
 	plan := in.planCut()
 	b, err := in.store.takeCut(ctx, plan.cutRequest)
 	if err != nil {
@@ -77,7 +82,7 @@ func (in *intake) takeCut(ctx context.Context) (changed bool, err error) {
 		return false, err
 	}
 	in.deliver(ctx, plan, b, definitions)
-	return len(b.entries) > 0, nil
+	return b.broken || len(b.entries) > largeBatch, nil
 }
 
 // planCut numbers the next cut. Only the indexes that are being searched pay for a transaction or a journal write.

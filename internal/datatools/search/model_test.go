@@ -83,7 +83,7 @@ func runModel(t *testing.T, seed uint64, latency time.Duration) {
 	done.Store(true)
 	writer.Wait()
 	for range 3 { // the remaining keys expire without a write
-		pass(40 * time.Millisecond)
+		pass(13 * latency)
 		m.checkSearch("a", false)
 	}
 }

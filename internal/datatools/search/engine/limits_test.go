@@ -131,7 +131,7 @@ func TestFieldsDoNotMultiplyTheCostOfALargeDocument(t *testing.T) {
 		x.Put(fmt.Sprint(i), d)
 	}
 	r := must(search(x, 0, split(fmt.Sprint("* LIMIT 0 100 RETURN ", maxReturnFields, repeat(" f%d", maxReturnFields)))...))
-	_, err := r.AppendReply(nil, false, slices.Repeat([]*command.Document{d}, hits), math.MaxInt)
+	_, err := appendReply(r, nil, false, slices.Repeat([]*command.Document{d}, hits), math.MaxInt)
 	if !errors.Is(err, ErrReplyTooLarge) {
 		t.Errorf("got %v", err)
 	}

@@ -40,8 +40,8 @@ func (p *Program) trackDescendants() (*os.File, error) {
 	return w, nil
 }
 
-// Close kills the process, and waits for the children of all its incarnations. A killed router's archiver
-// writes files for a moment longer, which would fail the removal of its directory.
+// Close kills the process, and waits for the children of all its incarnations. A killed router's archiver and
+// indexer write files for a moment longer, which would fail the removal of its directory.
 func (p *Program) Close() {
 	p.Kill()
 	p.descendants.Wait()

@@ -54,7 +54,8 @@ func (p *Program) Start() error {
 		return err
 	}
 	defer inherited.Close()
-	p.cmd.ExtraFiles = []*os.File{inherited}
+	// An indexer would not inherit descriptor 3, which is its link to the router.
+	p.cmd.ExtraFiles = []*os.File{nil, inherited}
 	r, w, err := os.Pipe()
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -338,13 +339,21 @@ func (r *searchRig) measureOutage(ctx context.Context, label, addresses string, 
 	return nil
 }
 
+// killWithIndexer kills all that a router's container would hold. An indexer that outlives its router saves its rows.
+func (r *searchRig) killWithIndexer(name string) {
+	for _, pid := range r.target.Children(name) {
+		_ = syscall.Kill(pid, syscall.SIGKILL)
+	}
+	r.target.Kill(name)
+}
+
 func (r *searchRig) measureFailover(ctx context.Context) error {
 	leader, err := r.target.FindLeader(ctx)
 	if err != nil {
 		return err
 	}
 	began := time.Now()
-	r.target.Kill(leader)
+	r.killWithIndexer(leader)
 	return r.measureOutage(ctx, "kill of the leader", r.target.Clients(), began)
 }
 
@@ -358,7 +367,7 @@ func (r *searchRig) measureRestarts(ctx context.Context) error {
 	if err := r.measureStart(ctx, "start after the stop"); err != nil {
 		return err
 	}
-	r.target.Kill(targets.ContainerName)
+	r.killWithIndexer(targets.ContainerName)
 	return r.measureStart(ctx, "start after a kill")
 }
 

@@ -141,8 +141,8 @@ func (p *Target) logs() (text string) {
 
 // Stop kills the target's processes and removes its data.
 func (p *Target) Stop() error {
-	for name := range p.processes {
-		p.Kill(name)
+	for _, program := range p.processes {
+		program.Close()
 	}
 	if p.store != nil {
 		p.store.Close()

@@ -188,5 +188,6 @@ func TestStandby(t *testing.T) {
 
 // TestSearch is a smoke test. The benchmark fails if a search or a scan finds the wrong documents.
 func TestSearch(t *testing.T) {
-	runBench(t, "search -vectors 20 -seconds 0.1 -connections 2")
+	runBench(t, "search -parties container -vectors 20 -seconds 0.1 -connections 2")
+	runBench(t, "search -parties trio -rows failover -seconds 0.1")
 }

@@ -21,6 +21,7 @@ const (
 )
 
 var (
+	//lint:ignore ST1005 clients match this text
 	errUnknownIndex = errors.New(indexerlink.UnknownIndex)
 	errOverloaded   = errors.New("BUSY the indexer can't keep up with the writes and queries, or the store does not respond; try again")
 	errClientGone   = errors.New("ERR the command was canceled")

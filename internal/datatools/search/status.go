@@ -15,7 +15,8 @@ import (
 const (
 	// After slowIntake without a cut, the status says that the store does not respond.
 	slowIntake = 2 * patience
-	// stuckIntake exceeds the timeouts of all calls for one cut. Then the reports end, and the router replaces the process.
+	// stuckIntake exceeds the timeouts of all calls for one cut. After it, the reports end, so the router restarts
+	// the process.
 	stuckIntake = 10 * storeTimeout
 )
 

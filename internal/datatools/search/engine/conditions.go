@@ -85,13 +85,14 @@ func (p *parser) parseTextCondition(first *field) *node {
 
 // acceptBarBeforeWords consumes a | unless a group or another condition follows it.
 func (p *parser) acceptBarBeforeWords() bool {
+	p.skipFiller()
 	before := p.at
 	if !p.accept("|") {
 		return false
 	}
 	p.skipFiller()
 	if p.sees("(") || p.sees("@") || p.sees("-") {
-		p.at = before
+		p.rewind(before)
 		return false
 	}
 	return true

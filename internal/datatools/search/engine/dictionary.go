@@ -182,14 +182,14 @@ type stems struct {
 }
 
 func (s *stems) add(word []byte, term uint32) {
-	root, _ := s.roots.add(stem(word))
+	root, _ := s.roots.add(stemStored(word))
 	first := element(&s.first, root)
 	*element(&s.next, term) = *first
 	*first = term + 1
 }
 
 func (s *stems) remove(word []byte, term uint32) {
-	root, _ := s.roots.find(stem(word))
+	root, _ := s.roots.find(stemStored(word))
 	link := &s.first[root]
 	for *link != term+1 {
 		link = &s.next[*link-1]

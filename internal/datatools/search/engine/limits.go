@@ -29,7 +29,7 @@ const (
 	maxReturnFields = 1024
 	maxReturnBytes  = 1 << 20   // of the names and paths after RETURN
 	maxResultBytes  = 256 << 20 // of the keys, sort keys and distances of a page
-	maxReturnWork   = 16 << 30  // the bytes of a page's documents, times the number of fields after RETURN
+	maxReturnWork   = 16 << 30  // the bytes of a page's documents times the fields after RETURN, and their paths' work
 )
 
 // The errors for limits that the caller sets.

@@ -71,6 +71,17 @@ func TestQueryLimits(t *testing.T) {
 	})
 }
 
+// Each level of nesting looks past the blanks for an operator of its own, and parsing can't be stopped.
+func TestNestingDoesNotMultiplyTheCostOfBlanks(t *testing.T) {
+	nested, gap := strings.Repeat("@title:", maxQueryDepth-1)+"cat", strings.Repeat(" ", maxQueryBytes/100)
+	for _, end := range []string{"=>" + gap + "[KNN 1 @v $v]", "|" + gap + "(dog)"} {
+		_, err := search(sampleIndex(), 0, append([]string{nested + end}, split("PARAMS 2 v f32:1,2,3")...)...)
+		if err == nil || !strings.Contains(err.Error(), fmt.Sprint(maxQueryBytes)) {
+			t.Errorf("%.2s: got %v", end, err)
+		}
+	}
+}
+
 // Each query has one expensive step. A search must ask often during it, and return the first error that it gets.
 func TestEveryStepCanBeStopped(t *testing.T) {
 	const rows = 50_000
@@ -134,6 +145,20 @@ func TestFieldsDoNotMultiplyTheCostOfALargeDocument(t *testing.T) {
 	_, err := appendReply(r, nil, false, slices.Repeat([]*command.Document{d}, hits), math.MaxInt)
 	if !errors.Is(err, ErrReplyTooLarge) {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestPathsCountTowardsTheWorkOfAReply(t *testing.T) {
+	const depth, workLeft = 30, 100_000
+	d := jsonOf(1, strings.Repeat(`{"a":`, depth)+"1"+strings.Repeat("}", depth))
+	x := newIndex("ON JSON SCHEMA $.t TAG")
+	x.Put("k", d)
+	for path, want := range map[string]error{"$.a": nil, "$..*..*..*..absent": ErrReplyTooLarge} {
+		renderer := must(search(x, 0, "*", "RETURN", "1", path)).NewRenderer(false, math.MaxInt)
+		renderer.work = maxReturnWork - workLeft
+		if _, err := renderer.Render(0, d); !errors.Is(err, want) {
+			t.Errorf("%s: got %v, want %v", path, err, want)
+		}
 	}
 }
 

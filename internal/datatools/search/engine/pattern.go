@@ -2,7 +2,6 @@ package engine
 
 import (
 	"bytes"
-	"slices"
 	"unicode/utf8"
 
 	"github.com/agnivade/levenshtein"
@@ -48,16 +47,14 @@ func (p pattern) inLowerCase() pattern {
 // expand returns all terms that a pattern selects, in ascending order. Unless it is exact, it scans the dictionary.
 func (p *pattern) expand(d *dictionary, b *budget) (terms []uint32) {
 	b.spend(10 * termCost)
-	if p.stem != nil && d.stems != nil {
-		terms = d.stems.appendForms(nil, p.stem)
-		slices.Sort(terms)
-		return terms
-	}
 	if p.kind == exactPattern {
 		if term, found := d.terms.find(p.text); found {
 			terms = append(terms, term)
 		}
-		return terms
+		if p.stem != nil && d.stems != nil {
+			terms = d.stems.appendForms(terms, p.stem)
+		}
+		return sortDistinct(terms)
 	}
 	for term := range uint32(len(d.postings)) {
 		text := d.terms.text(term) // empty for a free number

@@ -16,9 +16,18 @@ type Renderer struct {
 	maxBytes int
 	content  writer // of the current hit
 	fields   int    // in content
-	work     int64  // see maxReturnWork
+	work     workCount
 	err      error
 }
+
+// workCount counts scanned bytes towards maxReturnWork. A JSON path can scan its document many times.
+type workCount int64
+
+// Charge implements jsondoc.Host.
+func (c *workCount) Charge(bytes int) { *c += workCount(bytes) }
+
+// Reserve implements jsondoc.Host.
+func (c *workCount) Reserve(int) bool { return true }
 
 // NewRenderer returns a Renderer for a protocol. It fails with ErrReplyTooLarge if one hit exceeds maxBytes.
 func (r *Result) NewRenderer(resp3 bool, maxBytes int) *Renderer {
@@ -47,7 +56,7 @@ func (w *Renderer) Render(hit int, d *command.Document) ([]byte, error) {
 	const distanceDigits = 12 // as in Redis
 	q, h := w.query, &w.hits[hit]
 	if d != nil {
-		w.work += int64(len(d.Content)) * int64(len(q.outputs))
+		w.work += workCount(len(d.Content)) * workCount(len(q.outputs))
 	}
 	if w.work > maxReturnWork {
 		return nil, ErrReplyTooLarge
@@ -98,7 +107,7 @@ func (w *Renderer) addHashField(out output, d *command.Document) {
 
 // addMatches adds the first match of a path as a plain value, or from dialect 3 on, all of them as a JSON array.
 func (w *Renderer) addMatches(name string, path jsondoc.Path, d *command.Document) {
-	doc := jsondoc.Open(d.Content, new(jsondoc.Meter))
+	doc := jsondoc.Open(d.Content, &jsondoc.Meter{Host: &w.work})
 	if w.query.multiValued {
 		w.addAllMatches(name, path, &doc)
 	} else if n, found := doc.First(path); found && doc.Kind(n) != jsondoc.Null {
@@ -106,6 +115,8 @@ func (w *Renderer) addMatches(name string, path jsondoc.Path, d *command.Documen
 	}
 	if err := doc.Err(); err != nil {
 		w.err = errorf("ERR RETURN %s: %v", name, err)
+	} else if w.work > maxReturnWork {
+		w.err = ErrReplyTooLarge
 	}
 }
 

@@ -37,6 +37,14 @@ func (s *scanner) useBytes(n int) {
 	}
 }
 
+// rewind returns to an earlier offset. The bytes in between count again, since each level of nesting may read them.
+func (s *scanner) rewind(to int) {
+	s.useBytes(s.at - to)
+	if s.err == nil {
+		s.at = to
+	}
+}
+
 func (s *scanner) atEnd() bool { return s.at == len(s.text) }
 
 // sees reports whether a token is next, in any case.
@@ -167,13 +175,13 @@ func (s *scanner) readParam() string {
 	return value
 }
 
-// readValue returns the text up to a blank or a bracket, or the value of a parameter.
+// readValue returns the text up to a blank, a bracket or an arrow, or the value of a parameter.
 func (s *scanner) readValue() string {
 	s.skipBlanks()
 	if s.take("$") {
 		return s.readParam()
 	}
-	value := s.readUntil(oneOf(blanks + ",;|()[]{}"))
+	value := s.readUntil(oneOf(blanks + ",;|()[]{}="))
 	if value == "" {
 		s.failSyntax()
 	}

@@ -125,15 +125,24 @@ func compareLower(a, b []byte) int {
 	return cmp.Compare(len(a), len(b))
 }
 
-// The lengths of the words that are stemmed. The lower bound is Redis'. No English word reaches the upper one.
+// The lengths of the words that are stemmed. The lower bound is Redis', and applies only to documents. No English word
+// reaches the upper one.
 const minStemmedBytes, maxStemmedBytes = 4, 64
 
 // stem returns what a word in lower case has in common with its other forms.
 func stem(word []byte) []byte {
-	if len(word) < minStemmedBytes || len(word) > maxStemmedBytes || !utf8.Valid(word) {
+	if len(word) > maxStemmedBytes || !utf8.Valid(word) {
 		return word
 	}
 	env := snowballstem.NewEnv(string(word))
 	english.Stem(env)
 	return []byte(env.Current())
+}
+
+// stemStored is stem for a word of a document.
+func stemStored(word []byte) []byte {
+	if len(word) < minStemmedBytes {
+		return word
+	}
+	return stem(word)
 }

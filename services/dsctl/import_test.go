@@ -81,7 +81,7 @@ func TestFailedImportLeavesNoStore(t *testing.T) {
 	for reason, files := range map[string]map[string]string{
 		`after 1 commands, it is damaged: "\x00\x00*3`:  {"appendonly.aof": set + "\x00\x00" + set},
 		"a length is not valid":                         {"appendonly.aof": "*1\r\n$-1\r\n"},
-		`the store refuses "FT.CREATE index"`:           {"appendonly.aof": set + encodeCommands("FT.CREATE index x")},
+		`the store refuses "CUSTOM.ADD k"`:              {"appendonly.aof": set + encodeCommands("CUSTOM.ADD k x")},
 		`"seen" has the type MBbloomCF (cuckoo filter)`: {"appendonly.aof": set + encodeCommands("CF.ADD seen x")},
 		`"RESTORE k" can't be replayed`:                 {"appendonly.aof": encodeCommands("RESTORE k 1000 payload")},
 		`"SET EX" can't be replayed`:                    {"appendonly.aof": encodeCommands("SET PX EX", "SET EX v EX 10")},

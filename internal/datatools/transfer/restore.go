@@ -16,7 +16,7 @@ type Restored struct {
 	Expired   int64 `json:"expired"` // in the file, but past their expiry, or without members
 	Evicted   int64 `json:"evicted"` // by the store meanwhile because of maxmemory, whether from the file or not
 	Libraries int64 `json:"functions,omitempty"`
-	Indexes   int64 `json:"indexes,omitempty"` // definitions of search indexes
+	Indexes   int64 `json:"indexes,omitempty"` // search indexes that were added or replaced
 	dump.Skipped
 
 	Kept         int64      `json:"kept,omitempty"`          // not written, because the store has them
@@ -48,8 +48,8 @@ type restoration struct {
 	libraries       [][]byte    // that remain to be loaded
 	result          Restored
 
-	reservesKey bool // the file has command.IndexesKey, and the store reserves it
-	indexes     []indexDefinition
+	reservesKey bool              // the file has command.IndexesKey, and the store reserves it
+	indexes     []indexDefinition // that remain to be written
 }
 
 // Restore is RestoreFrom for a file.
@@ -73,11 +73,11 @@ func RestoreFrom(ctx context.Context, a Address, from Source, p Policy, o Option
 	if err := r.check(ctx); err != nil {
 		return Restored{}, fmt.Errorf("%w. Nothing was restored", err)
 	}
-	r.result.Indexes = int64(len(r.indexes))
 	if o.DryRun {
 		r.ledger.report(&r.result)
 		r.result.Keys, r.result.Expired = r.content.live, r.content.expired
 		r.result.DryRun, r.result.Libraries = true, int64(len(r.libraries))
+		r.result.Indexes = int64(len(r.indexes))
 		return r.result, nil
 	}
 	if err := r.withConn(ctx, r.loadLibraries); err != nil {
@@ -133,6 +133,11 @@ func (r *restoration) check(ctx context.Context) (err error) {
 		return err
 	}
 	r.content.latest = nil
+	if len(r.indexes) > 0 {
+		if err := r.withConn(ctx, r.selectIndexes); err != nil {
+			return err
+		}
+	}
 	if !r.SkipLibraries {
 		if err := r.withConn(ctx, r.selectLibraries); err != nil {
 			return err

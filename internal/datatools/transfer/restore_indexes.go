@@ -22,13 +22,20 @@ const maxDefinitionBytes = 64 << 20
 
 // inspectRecord adds a record of the first pass to r.content or to r.indexes.
 func (r *restoration) inspectRecord(ctx context.Context, record *dump.Record) error {
-	if string(record.Key) == command.IndexesKey && !r.reservesKey {
-		if err := r.unlockReservedKey(ctx); err != nil {
-			return err
-		}
+	if string(record.Key) != command.IndexesKey {
+		return r.countRecord(record)
+	}
+	if err := r.probeReservedKey(ctx); err != nil {
+		return err
 	}
 	if r.restoresAsIndexes(record) {
 		return r.readIndexes(record)
+	}
+	if r.reservesKey {
+		if err := r.withConn(ctx, unlockReservedKey); err != nil {
+			return err
+		}
+		r.to.anySize = true
 	}
 	return r.countRecord(record)
 }
@@ -38,8 +45,8 @@ func (r *restoration) restoresAsIndexes(record *dump.Record) bool {
 	return r.reservesKey && dump.DefinesIndexes(record)
 }
 
-// unlockReservedKey sets r.reservesKey. If the store does reserve the key, it makes later connections send DS ANYSIZE.
-func (r *restoration) unlockReservedKey(ctx context.Context) error {
+// probeReservedKey sets r.reservesKey.
+func (r *restoration) probeReservedKey(ctx context.Context) error {
 	plain := r.to
 	plain.anySize = false
 	return withRetries(ctx, plain, r.Options, "check", func() error {
@@ -48,15 +55,17 @@ func (r *restoration) unlockReservedKey(ctx context.Context) error {
 			return err
 		}
 		defer c.Close()
-		if r.reservesKey, err = c.ProbeReservedKey(); !r.reservesKey {
-			return err
-		}
-		if _, err := c.Call("DS", "ANYSIZE"); err != nil {
-			return fmt.Errorf("it has search indexes, for which the user needs +ds|anysize: %w", err)
-		}
-		r.to.anySize = true
-		return nil
+		r.reservesKey, err = c.ProbeReservedKey()
+		return err
 	})
+}
+
+// unlockReservedKey lets a connection write command.IndexesKey.
+func unlockReservedKey(c *respclient.Conn) error {
+	if _, err := c.Call("DS", "ANYSIZE"); err != nil {
+		return fmt.Errorf("to restore search indexes, or any key named %s, the user needs +ds|anysize: %w", command.IndexesKey, err)
+	}
+	return nil
 }
 
 // readIndexes keeps the definitions in a record, unless its database is restored to another one.
@@ -76,21 +85,61 @@ func (r *restoration) readIndexes(record *dump.Record) error {
 	})
 }
 
+// selectIndexes keeps the definitions that the restore must write. It fails if the user may not write them.
+func (r *restoration) selectIndexes(c *respclient.Conn) error {
+	var p respclient.Pipeline
+	for _, index := range r.indexes {
+		p.Add("HGET", command.IndexesKey, index.name)
+	}
+	replies, err := c.Do(&p)
+	if err != nil {
+		return err
+	}
+	var selected []indexDefinition
+	for i, index := range r.indexes {
+		stored := replies[i]
+		exists := !stored.IsNull() && !stored.IsError()
+		switch {
+		case exists && stored.Text == index.arguments:
+		case exists && r.Mode != ReplaceExisting:
+			r.noteKeptIndex(index.name)
+		default:
+			selected = append(selected, index)
+		}
+	}
+	r.indexes = selected
+	if len(selected) == 0 {
+		return nil
+	}
+	return unlockReservedKey(c)
+}
+
 // writeIndexes adds the definitions to the store. It follows the keys, so that no search finds only a part of those.
 func (r *restoration) writeIndexes(c *respclient.Conn) error {
+	if err := unlockReservedKey(c); err != nil {
+		return err
+	}
 	write := "HSETNX"
 	if r.Mode == ReplaceExisting {
 		write = "HSET"
 	}
-	for _, index := range r.indexes {
+	for len(r.indexes) > 0 {
+		index := r.indexes[0]
 		replies, err := c.CallAll(new(respclient.Pipeline).Add(write, command.IndexesKey, index.name, index.arguments).
 			Add("HGET", command.IndexesKey, index.name))
 		if err != nil {
 			return fmt.Errorf("the store refuses the search index %.100q: %w", index.name, err)
 		}
-		if replies[1].Text != index.arguments {
-			r.Note(fmt.Sprintf("the store keeps its own definition of the search index %.100q (--replace overwrites it)", index.name))
+		if replies[1].Text == index.arguments {
+			r.result.Indexes++
+		} else { // a client has created it since selectIndexes
+			r.noteKeptIndex(index.name)
 		}
+		r.indexes = r.indexes[1:]
 	}
 	return nil
+}
+
+func (r *restoration) noteKeptIndex(name string) {
+	r.Note(fmt.Sprintf("the store keeps its own definition of the search index %.100q (--replace overwrites it)", name))
 }

@@ -41,8 +41,10 @@ func TestIndexesReturnWithABackup(t *testing.T) {
 		}
 		return fmt.Sprint(res.Keys, res.Indexes, db.HGetAll(ctx, command.IndexesKey).Val())
 	}
-	const merged, untouched = "1 2 map[both:store's new:store's old:file's]", " map[both:store's new:store's]"
-	for _, a := range []transfer.Address{addressOf(c), addressWithoutFeed(t, c)} {
+	const merged, untouched = "1 1 map[both:store's new:store's old:file's]", " map[both:store's new:store's]"
+	withoutFeed := addressWithoutFeed(t, c)
+	run(t, db, "ACL SETUSER "+withoutFeed.User+" -exists")
+	for _, a := range []transfer.Address{addressOf(c), withoutFeed} {
 		defineIndexes(t, db, "old", "file's", "both", "file's")
 		run(t, db, "SET k v")
 		res, err := transfer.Backup(ctx, a, path, quiet())
@@ -55,7 +57,7 @@ func TestIndexesReturnWithABackup(t *testing.T) {
 	require.Equal(t, restore(addressOf(c), transfer.Policy{ToDB: new(1)}, quiet()), "1 0"+untouched)
 	dry, some := quiet(), quiet()
 	dry.DryRun, some.Filter = true, dump.Filter{Patterns: [][]byte{[]byte("k*")}}
-	require.Equal(t, restore(addressOf(c), transfer.Policy{}, dry), "1 2"+untouched)
+	require.Equal(t, restore(addressOf(c), transfer.Policy{}, dry), "1 1"+untouched)
 	require.Equal(t, restore(addressOf(c), transfer.Policy{}, some), "1 0"+untouched)
 
 	_, err := transfer.Restore(ctx, addressOf(c), path, false, quiet())
@@ -66,6 +68,15 @@ func TestIndexesReturnWithABackup(t *testing.T) {
 	limited.User, limited.Password = "limited", "pw"
 	refusal := restore(limited, transfer.Policy{}, quiet())
 	require.Equal(t, strings.Contains(refusal, "needs +ds|anysize") && strings.HasSuffix(refusal, "Nothing was restored"), true)
+
+	// Only a restore that writes a definition needs that permission, and none needs another DS command.
+	require.Equal(t, restore(limited, transfer.Policy{ToDB: new(1)}, quiet()), "1 0"+untouched)
+	defineIndexes(t, db, "old", "file's", "both", "store's")
+	res, err := transfer.Restore(ctx, limited, path, false, quiet())
+	require.NoError(t, err)
+	require.Equal(t, fmt.Sprint(res.Keys, res.Indexes), "1 0")
+	run(t, db, "ACL SETUSER limited -ds +ds|anysize")
+	require.Equal(t, restore(limited, transfer.Policy{}, quiet()), merged)
 }
 
 func TestImportNamesTheIndexesThatItLeavesBehind(t *testing.T) {

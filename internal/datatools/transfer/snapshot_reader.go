@@ -159,11 +159,10 @@ func (r *snapshotReader) fetchReservedKey(db int) error {
 	if err := r.selectDB(db); err != nil {
 		return err
 	}
-	found, err := r.client.Call("EXISTS", command.IndexesKey)
-	if hasErrorPrefix(err, "NOPERM") { // the user has only some of the keys
-		return nil
-	}
-	if err != nil || found.N == 0 {
+	const absent = -2
+	expiry, err := r.client.Ask("PEXPIRETIME", command.IndexesKey)
+	isDenied := expiry.HasCode("NOPERM") // the user has only some of the keys
+	if err != nil || isDenied || expiry.N == absent {
 		return err
 	}
 	r.used[db] = true

@@ -47,8 +47,8 @@ func (r *Router) watchDefinitions() {
 	}
 }
 
-// checkDefinitions reports whether it has found out. It reads nothing while the store refuses reads, because that
-// would count as a client's error. No index could be built then.
+// checkDefinitions reports whether it has found out. It reads nothing while some keys are unreadable, because no
+// index could be built then.
 func (r *Router) checkDefinitions() bool {
 	facts := r.healthFacts()
 	if health.Evaluate(facts).Unhealthy != nil || facts.Ready.Unreadable > 0 {

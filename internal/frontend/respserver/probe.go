@@ -94,6 +94,18 @@ func (s *Server) serveProbe(conn net.Conn) (*Conn, error) {
 	return c, nil
 }
 
+// IsClient reports whether replies go to a client, and not to the router itself or to an indexer. Those repeat a failed
+// request for as long as a standby loads, which must not look like errors of clients.
+func IsClient(r Replies) bool {
+	switch r := r.(type) {
+	case replySignal:
+		return false
+	case *Conn:
+		return !r.probe
+	}
+	return true
+}
+
 // probeHost hides probes from users: they need no password, ignore CLIENT PAUSE, and do not appear in
 // command statistics, the slow log or MONITOR.
 type probeHost struct{ *host }

@@ -278,7 +278,9 @@ func (r *searchRig) measureLatency(ctx context.Context, label string, search fun
 }
 
 // scan lists the keys with a prefix, reads each in a pipeline for each page, and passes the replies to use.
-func (r *searchRig) scan(ctx context.Context, prefix string, read func(key string) []any, use func(key, reply string)) error {
+func (r *searchRig) scan(
+	ctx context.Context, prefix string, read func(key string) []any, use func(key, reply string),
+) error {
 	for cursor := uint64(0); ; {
 		keys, next, err := r.db.Scan(ctx, cursor, prefix+"*", 1000).Result()
 		if err != nil {

@@ -272,5 +272,6 @@ func (s *searchStore) startAsking(command []any) (await func() any) {
 }
 
 func isUnknownIndex(err error) bool {
-	return err != nil && (strings.Contains(err.Error(), "no such index") || strings.Contains(err.Error(), "Unknown index name"))
+	text := fmt.Sprint(err)
+	return strings.Contains(text, "no such index") || strings.Contains(text, "Unknown index name")
 }

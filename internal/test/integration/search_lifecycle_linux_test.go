@@ -190,7 +190,8 @@ func checkRewrites(s *searchStore) {
 		var commands [][]any
 		for n := range documents {
 			serial := 1_000_000 + round*documents + n
-			commands = append(commands, splitCommand(fmt.Sprintf("HSET rewritten:%d n %d tag t%[2]d text w%[2]d", n, serial)))
+			line := fmt.Sprintf("HSET rewritten:%d n %d tag t%[2]d text w%[2]d", n, serial)
+			commands = append(commands, splitCommand(line))
 		}
 		s.write(commands...)
 		require.Equal(s.T, findInfoField(s.ask("FT.INFO", "rewritten"), "num_docs"), fmt.Sprint(documents))

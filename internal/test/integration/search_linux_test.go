@@ -62,7 +62,8 @@ func TestSearchInOtherLayouts(t *testing.T) {
 
 func TestSearchWithOneRouter(t *testing.T) {
 	t.Parallel()
-	s := startSearchStore(t, searchLayout{routers: 1, flags: []string{"--search-memory", fmt.Sprint(searchMemory>>20, "MiB")}})
+	flags := []string{"--search-memory", fmt.Sprint(searchMemory>>20, "MiB")}
+	s := startSearchStore(t, searchLayout{routers: 1, flags: flags})
 	s.check("LostWrite", checkLostWrite)
 	s.check("MemoryLimit", checkMemoryLimit)
 }

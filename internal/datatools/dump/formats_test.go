@@ -18,10 +18,10 @@ import (
 func TestDialects(t *testing.T) {
 	zeros := func(n int) string { return strings.Repeat("\x00", n) }
 	for _, c := range []struct{ name, start, skipped string }{
-		{"Valkey 9 slot import", "VALKEY080\xf3\x03job\x01\x05\x09", "{map[] 0 0 []}"},
-		{"Redis 7.0 RC function", "REDIS0010\xf6\x01n\x03LUA\x01\x01d\x01c", "{map[] 0 0 []}"},
-		{"Redis 8.6 key metadata", "REDIS0013\xf3\x01spec\x05\x02ab\x00", "{map[] 0 1 []}"},
-		{"Redis Enterprise", "REDIS0012\x79\x07\x6b\x40\x64", "{map[] 0 0 []}"},
+		{"Valkey 9 slot import", "VALKEY080\xf3\x03job\x01\x05\x09", "{map[] 0 0 {0 []} []}"},
+		{"Redis 7.0 RC function", "REDIS0010\xf6\x01n\x03LUA\x01\x01d\x01c", "{map[] 0 0 {0 []} []}"},
+		{"Redis 8.6 key metadata", "REDIS0013\xf3\x01spec\x05\x02ab\x00", "{map[] 0 1 {0 []} []}"},
+		{"Redis Enterprise", "REDIS0012\x79\x07\x6b\x40\x64", "{map[] 0 0 {0 []} []}"},
 	} {
 		r, err := Open(strings.NewReader(c.start + "\x00\x01k\x01v\xff" + zeros(8)))
 		if err != nil {

@@ -249,7 +249,7 @@ func TestApplyRefusesWhatTheStandbyCannotFollow(t *testing.T) {
 	require.NoError(t, standby.tryApply(s.memoryStore))
 	earlier := latest(t, s.memoryStore)
 
-	damaged := newString(0, "a", "v", s.next.Last+1, 0)
+	damaged := newString(0, "a", "newer", s.next.Last+1, 0) // the standby would keep an equal value
 	damaged.Damaged, damaged.value = true, nil
 	s.add(damaged)
 	s.next.WallOffset = time.Now().UnixMilli() - s.next.Time

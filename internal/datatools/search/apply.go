@@ -161,13 +161,15 @@ func listKeys(entries []entry) []string {
 
 // put replaces the row of a key. d is nil if the key holds no document.
 func (w *worker) put(key string, d *command.Document) error {
+	before := w.x.rows.Memory()
 	w.x.rows.Put(key, d)
 	delete(w.unreadable, key)
 	if d == nil {
 		return w.noteRow(0)
 	}
 	w.noteHead(d.Head)
-	return w.noteRow(len(key) + len(d.Content))
+	grown := int(w.x.rows.Memory() - before) // can be many times the document
+	return w.noteRow(max(grown, len(key)+len(d.Content)))
 }
 
 // putFailure gives a key a row without a version, so that each comparison reads it again: a replica may have

@@ -20,7 +20,7 @@ const (
 	// every start. maxRetired bounds the work for those that create many.
 	retiredTime = time.Minute
 	maxRetired  = 4
-	// maxEvaluations limits the queries that one index evaluates at a time, and so their memory.
+	// maxEvaluations limits the queries that one index evaluates at a time. replyMemory limits their memory.
 	maxEvaluations = 8
 )
 

@@ -27,6 +27,7 @@ type resultPage struct {
 	text     string // of the index's definition
 	now      int64
 	renderer *engine.Renderer
+	timer    *queryTimer
 	bytes    int64 // of the hits and their contents
 
 	// The slices have one element for each hit, or none if the reply needs no document.
@@ -35,10 +36,10 @@ type resultPage struct {
 	recalled []*command.Document // recent documents that are not rendered yet
 }
 
-func newResultPage(result *engine.Result, v view) *resultPage {
-	p := &resultPage{Result: result, text: v.x.text, now: v.now}
+func newResultPage(result *engine.Result, v view, timer *queryTimer) *resultPage {
+	p := &resultPage{Result: result, text: v.x.text, now: v.now, timer: timer}
 	for _, h := range p.Hits {
-		p.bytes += int64(hitBytes + len(h.Key))
+		p.bytes += int64(hitBytes + h.Memory())
 	}
 	return p
 }
@@ -74,7 +75,9 @@ func (p *resultPage) setContent(hit int, d *command.Document, content []byte) {
 
 // renderHit keeps what a hit shows of its document. It may run on the goroutine of a connection.
 func (r *request) renderHit(p *resultPage, hit int, d *command.Document) error {
+	p.timer.resume()
 	content, err := r.guard(func() ([]byte, error) { return p.renderer.Render(hit, d) })
+	p.timer.pause()
 	if err != nil {
 		return finalError{err}
 	}
@@ -87,10 +90,7 @@ func (r *request) renderHit(p *resultPage, hit int, d *command.Document) error {
 
 // loadDocuments reads the documents that the page lacks. It waits for memory, and for a store that may recover soon.
 func (r *request) loadDocuments(p *resultPage) error {
-	r.mu.Lock()
-	r.memory.limit = r.budget.LargeReply(r.sumRowsLocked())
-	r.mu.Unlock()
-	p.renderer = p.NewRenderer(r.call.Resp3, int(min(int64(r.call.MaxReply), r.memory.limit)))
+	p.renderer = p.NewRenderer(r.call.Resp3, r.getMaxReply(), p.timer.check)
 	for {
 		err := r.readMissing(p)
 		_, final := errors.AsType[finalError](err)
@@ -101,10 +101,9 @@ func (r *request) loadDocuments(p *resultPage) error {
 		case refusal.Code() == fault.NoServer.Prefix(): // the store has already waited
 			return refusal
 		case errors.Is(err, errCrowded):
-			if err := r.acquire(r.replies.large); err != nil {
+			if err := r.awaitTurn(); err != nil {
 				return err
 			}
-			r.memory.becomeLarge()
 		default:
 			if err := r.pauseAfter(err); err != nil {
 				return err

@@ -206,13 +206,13 @@ func TestIdleIndexerTakesFewCuts(t *testing.T) {
 // replaceSearch makes the queries for a time limit of special milliseconds call a function first.
 func replaceSearch(special int64, run func(stop func() error) error) func(*indexer) {
 	return func(s *indexer) {
-		s.searchRows = func(x *engine.Index, q *engine.Query, now int64, stop func() error) (*engine.Result, error) {
+		s.searchRows = func(x *engine.Index, q *engine.Query, now int64, stop func() error, reserve func(int64) error) (*engine.Result, error) {
 			if q.TimeoutMillis() == special {
 				if err := run(stop); err != nil {
 					return nil, err
 				}
 			}
-			return x.Search(q, now, stop)
+			return x.Search(q, now, stop, reserve)
 		}
 	}
 }

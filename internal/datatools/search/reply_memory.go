@@ -6,12 +6,13 @@ import (
 )
 
 var (
-	errReplyTooLarge = errors.New("ERR this page is too large for --search-memory: use a smaller LIMIT, or RETURN fewer fields")
+	errReplyTooLarge  = errors.New("ERR this page is too large for --search-memory: use a smaller LIMIT, or RETURN fewer fields")
+	errSearchTooLarge = errors.New("ERR this search is too large for --search-memory: use a smaller LIMIT or K, or fewer terms and patterns")
 	// errCrowded means that a request must wait for its turn to hold a large reply.
 	errCrowded = errors.New("the memory for replies is in use")
 )
 
-// replyMemory bounds the replies that requests hold. They share a small amount, and one request at a
+// replyMemory bounds the evaluations and replies of requests. They share a small amount, and one request at a
 // time may hold more. That request never waits for memory, so there is no deadlock.
 type replyMemory struct {
 	sharedLimit int64
@@ -46,6 +47,23 @@ func (a *allowance) resize(bytes int64) error {
 		}
 	}
 	a.bytes = bytes
+	return nil
+}
+
+// limitMemory sets the most that the request may hold.
+func (r *request) limitMemory() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.memory.limit = r.budget.LargeReply(r.sumRowsLocked())
+}
+
+// awaitTurn waits until the request may hold a large amount. It must have no view, for which the request before it
+// might wait.
+func (r *request) awaitTurn() error {
+	if err := r.acquire(r.replies.large); err != nil {
+		return err
+	}
+	r.memory.becomeLarge()
 	return nil
 }
 

@@ -32,7 +32,7 @@ func (w *worker) loadRows(ctx context.Context) {
 		if err != nil {
 			return err
 		}
-		rows, err = engine.Load(w.x.definition, func(b []byte) error { return cmp.Or(ctx.Err(), fill(b)) }, room)
+		rows, err = engine.Load(w.x.definition, func(b []byte) error { return cmp.Or(ctx.Err(), fill(b)) }, room, w.budget.Row)
 		return err
 	})
 	if ctx.Err() != nil {
@@ -42,7 +42,7 @@ func (w *worker) loadRows(ctx context.Context) {
 		w.note(fmt.Sprintf("the saved rows of an index are not used, so it is built from its documents: %v", err))
 	}
 	if err != nil {
-		rows = engine.New(w.x.definition)
+		rows = engine.New(w.x.definition, w.budget.Row)
 	}
 	w.setRows(rows)
 	_ = w.account() // the next step notices that the index is freed

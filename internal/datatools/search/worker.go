@@ -28,8 +28,9 @@ type worker struct {
 	x          *index
 	comparison *comparison // nil unless one is in progress
 
-	unreadable map[string]kv.Head // the damaged documents, with the versions in which they were expected
-	rereadAt   time.Time
+	unreadable      map[string]kv.Head // the damaged documents, with the versions in which they were expected
+	rereadAt        time.Time
+	uncompactedRows int // the number of rows of which a copy did not fit, or 0
 	// These fields describe the rows since they were last accounted for.
 	modified   bool
 	addedBytes int
@@ -97,7 +98,7 @@ func (w *worker) follow(ctx context.Context) error {
 		return err
 	}
 	w.admitWaiters(cut)
-	return nil
+	return w.compactRows(ctx)
 }
 
 // skipBacklog takes the backlog if it would change no row. So a long query delays no other while the index is calm.

@@ -21,8 +21,9 @@ type Budget struct {
 	Backlogs    int64 // of all indexes
 	Batch       int64 // one reply with changes; a longer one is a break
 	Document    int64 // a larger document is an indexing failure
+	Row         int64 // a document whose indexed values need more is one too
 	Recent      int64 // one of the two generations of recent documents
-	Replies     int64 // shared by all requests; see LargeReply
+	Replies     int64 // for the evaluations and replies of all requests; see LargeReply
 	Connections int
 }
 
@@ -39,14 +40,16 @@ func NewBudget(limit int64) Budget {
 		Backlogs:    buffers / 16,
 		Batch:       buffers / 4,
 		Document:    buffers / 8,
+		Row:         buffers / 4,
 		Recent:      buffers / 32,
 		Replies:     buffers / 32,
 		Connections: int(min(max(buffers/bytesPerConnection, minConnections), maxConnections)),
 	}
 }
 
-// LargeReply returns the bytes of hits that one request at a time may hold, while the rows take rowBytes. It
-// borrows a third of the rows' spare memory, because the encoded reply needs as much again, and leaves garbage.
+// LargeReply returns the bytes that one request at a time may use for its evaluation and then for its hits, while the
+// rows take rowBytes. It borrows a third of the rows' spare memory, because the encoded reply needs as much
+// again, and leaves garbage.
 func (b Budget) LargeReply(rowBytes int64) int64 { return max(b.Document, (b.Rows-rowBytes)/3) }
 
 // Standing ranks indexes by their claim to memory, from the weakest.

@@ -21,69 +21,69 @@ func (c *cell) reset() {
 	*c = cell{texts: recycle(c.texts), numbers: recycle(c.numbers), vectors: recycle(c.vectors)}
 }
 
-func (c *cell) size() int {
-	n := 8*len(c.numbers) + 4*len(c.vectors)
-	for _, text := range c.texts {
-		n += len(text) + 1
-	}
-	return n
+// extraction fills the cells of one row. Their values can exceed the document, because fields and matches may overlap.
+type extraction struct {
+	room int64 // bytes, as cell.size counts them
 }
 
-// extract fills one cell for each field from a document. The cells alias its content.
-func (d *Definition) extract(cells []cell, document *command.Document) error {
-	size := 0
-	check := func(f *field, err error) error {
-		size += cells[f.position].size()
-		if err != nil {
-			return errorf("%v (field `%s`)", err, f.name)
-		}
-		if size > maxRowBytes {
-			return errorf("the indexed values of a document are limited to %d bytes", maxRowBytes)
-		}
-		return nil
-	}
+// extract fills one cell for each field from a document. The cells alias its content. It returns errRowTooLarge as
+// soon as their sizes exceed maxBytes.
+func (d *Definition) extract(cells []cell, document *command.Document, maxBytes int64) error {
+	e := &extraction{room: maxBytes}
 	if d.json {
 		for _, f := range d.fields {
-			err := cells[f.position].addMatches(f, document.Content)
-			if err = check(f, err); err != nil {
-				return err
+			if err := e.addMatches(&cells[f.position], f, document.Content); err != nil {
+				return nameField(err, f)
 			}
 		}
 		return nil
 	}
 	for name, value := range document.Fields() {
 		for _, f := range d.bySource[string(name)] {
-			err := cells[f.position].addValue(f, value)
-			if err = check(f, err); err != nil {
-				return err
+			if err := e.addValue(&cells[f.position], f, value); err != nil {
+				return nameField(err, f)
 			}
 		}
 	}
 	return nil
 }
 
+func nameField(err error, f *field) error { return errorf("%w (field `%s`)", err, f.name) }
+
+func (e *extraction) take(bytes int) error {
+	e.room -= int64(bytes)
+	if e.room < 0 {
+		return errRowTooLarge
+	}
+	return nil
+}
+
 // addValue adds a value in the form that a hash has.
-func (c *cell) addValue(f *field, value []byte) (err error) {
+func (e *extraction) addValue(c *cell, f *field, value []byte) (err error) {
 	c.present = true
 	switch f.kind {
 	case tagField, textField:
 		c.texts = append(c.texts, value)
+		return e.take(textBytes + len(value))
 	case numericField:
 		number, ok := parseNumber(string(value))
 		if !ok {
 			return errorf("Invalid numeric value: '%s'", string(value))
 		}
 		c.numbers = append(c.numbers, number)
+		return e.take(numberBytes)
 	case geoField:
 		point, ok := parsePoint(string(value))
 		if !ok {
 			return errorf("Invalid geo string: '%s'", string(value))
 		}
 		c.numbers = append(c.numbers, point.Longitude, point.Latitude)
-	case vectorField:
-		c.vectors, err = f.space.appendBlob(c.vectors, value)
+		return e.take(2 * numberBytes)
 	}
-	return err
+	if c.vectors, err = f.space.appendBlob(c.vectors, value); err != nil {
+		return err
+	}
+	return e.take(f.space.dimension * elementBytes)
 }
 
 func parsePoint(s string) (p geo.Point, ok bool) {
@@ -98,35 +98,35 @@ func parsePoint(s string) (p geo.Point, ok bool) {
 }
 
 // addMatches adds what the path of a field selects in a JSON text.
-func (c *cell) addMatches(f *field, text []byte) error {
+func (e *extraction) addMatches(c *cell, f *field, text []byte) error {
 	doc := jsondoc.Open(text, new(jsondoc.Meter))
 	for n := range doc.Select(f.path) {
-		if err := c.addNode(f, &doc, n); err != nil {
+		if err := e.addNode(c, f, &doc, n); err != nil {
 			return err
 		}
 	}
 	return doc.Err()
 }
 
-func (c *cell) addNode(f *field, doc *jsondoc.Doc, n jsondoc.Node) error {
+func (e *extraction) addNode(c *cell, f *field, doc *jsondoc.Doc, n jsondoc.Node) error {
 	c.present = true
 	kind := doc.Kind(n)
 	switch {
 	case kind == jsondoc.Null:
 		return nil
 	case kind == jsondoc.Array && f.kind == vectorField && beginsWithNumber(doc, n):
-		return c.addVector(&f.space, doc, n)
+		return e.addVector(c, &f.space, doc, n)
 	case kind == jsondoc.Array:
 		for child := range doc.Children(n) {
-			if err := c.addNode(f, doc, child); err != nil {
+			if err := e.addNode(c, f, doc, child); err != nil {
 				return err
 			}
 		}
 		return nil
 	case kind == jsondoc.Number && f.kind == numericField, kind == jsondoc.Boolean && f.kind == tagField:
-		return c.addValue(f, doc.Value(n))
+		return e.addValue(c, f, doc.Value(n))
 	case kind == jsondoc.String && f.kind != numericField && f.kind != vectorField:
-		return c.addValue(f, doc.Unquote(doc.Value(n)))
+		return e.addValue(c, f, doc.Unquote(doc.Value(n)))
 	}
 	return errorf("Invalid JSON type: %v can not represent a %v field", kind, f.kind)
 }
@@ -135,17 +135,23 @@ func beginsWithNumber(doc *jsondoc.Doc, array jsondoc.Node) bool {
 	return doc.HasChildren(array) && doc.Kind(doc.Element(array, 0)) == jsondoc.Number
 }
 
-func (c *cell) addVector(space *vectorSpace, doc *jsondoc.Doc, array jsondoc.Node) error {
-	start := len(c.vectors)
+func (e *extraction) addVector(c *cell, space *vectorSpace, doc *jsondoc.Doc, array jsondoc.Node) error {
+	start, length := len(c.vectors), 0
 	for child := range doc.Children(array) {
 		if kind := doc.Kind(child); kind != jsondoc.Number {
 			return errorf("Invalid vector element of type %v", kind)
 		}
-		number, _ := parseNumber(string(doc.Value(child)))
-		c.vectors = append(c.vectors, float32(number))
+		length++
+		if length <= space.dimension {
+			number, _ := parseNumber(string(doc.Value(child)))
+			c.vectors = append(c.vectors, float32(number))
+		}
 	}
-	if length := len(c.vectors) - start; length != space.dimension {
+	if length != space.dimension {
 		return errorf("Invalid vector length. Expected %d, got %d", space.dimension, length)
 	}
-	return space.normalize(c.vectors[start:])
+	if err := space.normalize(c.vectors[start:]); err != nil {
+		return err
+	}
+	return e.take(length * elementBytes)
 }

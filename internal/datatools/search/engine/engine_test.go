@@ -56,7 +56,11 @@ func blobOf(v []float32) string {
 	return string(b)
 }
 
-func newIndex(definition string) *Index { return New(must(ParseDefinition(split(definition)))) }
+const testRowBytes = 128 << 20
+
+func newIndex(definition string) *Index {
+	return New(must(ParseDefinition(split(definition))), testRowBytes)
+}
 
 func headOf(t kv.Type, seq uint64) kv.Head {
 	return kv.Head{Version: kv.Version{Seq: seq}, Checksum: seq * 31, Kind: kv.Live, Type: t}
@@ -80,7 +84,7 @@ func search(x *Index, now int64, args ...string) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return x.Search(q, now, nil)
+	return x.Search(q, now, nil, nil)
 }
 
 func save(x *Index) (b []byte) {
@@ -99,7 +103,7 @@ func fillFrom(r io.Reader) func([]byte) error {
 }
 
 func load(d *Definition, saved []byte) (*Index, error) {
-	return Load(d, fillFrom(bytes.NewReader(saved)), math.MaxInt64)
+	return Load(d, fillFrom(bytes.NewReader(saved)), math.MaxInt64, testRowBytes)
 }
 
 // parseReply fails unless b is exactly one reply.
@@ -176,7 +180,7 @@ func (s *script) run(t *testing.T, d *datadriven.TestData, line string) (string,
 		if err != nil {
 			return "", err
 		}
-		s.index = New(definition)
+		s.index = New(definition, testRowBytes)
 		for _, key := range slices.Sorted(maps.Keys(s.documents)) {
 			s.index.Put(key, s.documents[key])
 		}
@@ -228,7 +232,7 @@ func (s *script) describe(t *testing.T, resp3 bool) string {
 // appendReply renders one document for each hit, and appends the reply.
 func appendReply(r *Result, b []byte, resp3 bool, documents []*command.Document, maxBytes int) ([]byte, error) {
 	var contents [][]byte
-	renderer := r.NewRenderer(resp3, maxBytes)
+	renderer := r.NewRenderer(resp3, maxBytes, nil)
 	for i := 0; i < len(documents) && r.NeedsDocuments(); i++ {
 		content, err := renderer.Render(i, documents[i])
 		if err != nil {

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"errors"
+	"fmt"
 	"iter"
 
 	"github.com/RoaringBitmap/roaring/v2"
@@ -26,7 +28,8 @@ type Row struct {
 
 // Index holds a row for each document. The number of a row is that of its key in keys.
 type Index struct {
-	definition *Definition
+	definition  *Definition
+	maxRowBytes int64
 
 	keys     names
 	versions []Version
@@ -61,15 +64,16 @@ type rowHeader struct {
 	cause               string // not empty if the row has failed
 }
 
-// New returns an empty index.
-func New(d *Definition) *Index {
+// New returns an empty index. A document whose row would need more than maxRowBytes of memory is a failure.
+func New(d *Definition, maxRowBytes int64) *Index {
 	x := &Index{
-		definition: d,
-		keys:       newNames(),
-		indexed:    roaring.New(),
-		failed:     roaring.New(),
-		present:    make([]*roaring.Bitmap, len(d.fields)),
-		cells:      make([]cell, len(d.fields)),
+		definition:  d,
+		maxRowBytes: maxRowBytes,
+		keys:        newNames(),
+		indexed:     roaring.New(),
+		failed:      roaring.New(),
+		present:     make([]*roaring.Bitmap, len(d.fields)),
+		cells:       make([]cell, len(d.fields)),
 	}
 	for _, f := range d.fields {
 		x.columns = append(x.columns, newColumn(d, f))
@@ -91,10 +95,21 @@ func (x *Index) Put(key string, d *command.Document) {
 		return
 	}
 	header := rowHeader{version: VersionOf(d.Head), expiry: d.Head.Expiry, fieldExpiry: d.FieldExpiry}
-	if err := x.definition.extract(x.cells, d); err != nil {
+	err := x.definition.extract(x.cells, d, x.maxRowBytes)
+	if errors.Is(err, errRowTooLarge) {
+		x.refuseRow(&header)
+	} else if err != nil {
 		header.cause = err.Error()
 	}
 	x.store([]byte(key), header)
+}
+
+// refuseRow makes a row that is too large a failure. That has no version, so that a comparison has it put again: the
+// limit may have been raised since the index was saved.
+func (x *Index) refuseRow(header *rowHeader) {
+	header.version = Version{}
+	header.cause = fmt.Sprintf("the indexed values of the document need more than %d bytes, "+
+		"the most that --search-memory allows for one", x.maxRowBytes)
 }
 
 // PutFailure replaces the row of a key with a failure, for a document that the caller can't read.
@@ -107,6 +122,9 @@ func (x *Index) PutFailure(key string, h kv.Head, cause string) {
 
 // store replaces a row with the values in x.cells, and empties those.
 func (x *Index) store(key []byte, header rowHeader) {
+	if header.cause == "" && !x.definition.fits(x.cells, x.maxRowBytes) {
+		x.refuseRow(&header)
+	}
 	row, added := x.keys.add(key)
 	if !added {
 		x.clearRow(row)

@@ -14,10 +14,6 @@ const (
 	maxDimension       = 32768
 )
 
-// maxRowBytes limits the values of a row, which can exceed its document because fields may overlap. It lets the
-// largest document be indexed both as a tag and as a text.
-const maxRowBytes = 128 << 20
-
 // The limits of a query.
 const (
 	maxQueryBytes = 8 << 20 // with the value of a parameter at each use
@@ -27,9 +23,8 @@ const (
 	maxPatternBytes = 1024 // of a wildcard or fuzzy term, whose cost is the product of two lengths
 	maxYields       = 64   // distances with a name, each of which is computed for each hit
 	maxReturnFields = 1024
-	maxReturnBytes  = 1 << 20   // of the names and paths after RETURN
-	maxResultBytes  = 256 << 20 // of the keys, sort keys and distances of a page
-	maxReturnWork   = 16 << 30  // the bytes of a page's documents times the fields after RETURN, and their paths' work
+	maxReturnBytes  = 1 << 20  // of the names and paths after RETURN
+	maxReturnWork   = 16 << 30 // the bytes of a page's documents times the fields after RETURN, and their paths' work
 )
 
 // The errors for limits that the caller sets.
@@ -38,7 +33,7 @@ var (
 	ErrTimeout = errors.New("Timeout limit was reached") //lint:ignore ST1005 Clients know this text.
 	// ErrReplyTooLarge is returned by Result.AppendReply.
 	ErrReplyTooLarge = errors.New("ERR the reply is too large: use a smaller LIMIT, or RETURN fewer fields")
-	// ErrTooLarge is returned by Load.
+	// ErrTooLarge is returned by Load and Index.Compact.
 	ErrTooLarge = errors.New("the saved index exceeds the memory limit")
 )
 
@@ -64,12 +59,32 @@ const (
 	pollInterval = 100_000
 )
 
-// budget counts the work of a search, and asks the caller at intervals whether to stop.
+// freeBytes is the memory that a search may use without asking, so that a small one never waits for a large one.
+const freeBytes = 16 << 10
+
+// budget counts the work and the memory of a search, and asks the caller whether it may go on.
 type budget struct {
 	stop  func() error
-	spent int   // since the last call of stop
-	err   error // once it is set, all loops end and their results are void
+	spent int // since the last call of stop
+
+	reserve        func(bytes int64) error
+	held, reserved int // bytes
+
+	err error // once it is set, all loops end and their results are void
 }
+
+// hold accounts for memory, and reports whether the search may go on.
+func (b *budget) hold(bytes int) bool {
+	b.held += bytes
+	if b.err == nil && b.reserve != nil && b.held > max(b.reserved, freeBytes) {
+		b.reserved = b.held
+		b.err = b.reserve(int64(b.held))
+	}
+	return b.err == nil
+}
+
+// releaseTo undoes the calls of hold since held had a value.
+func (b *budget) releaseTo(held int) { b.held = held }
 
 // spend accounts for work, and reports whether the search may go on.
 func (b *budget) spend(cost int) bool {

@@ -103,10 +103,84 @@ func TestEveryStepCanBeStopped(t *testing.T) {
 					return ErrTimeout
 				}
 				return nil
-			})
+			}, nil)
 			if r != nil || !errors.Is(err, ErrTimeout) || calls != last {
 				t.Errorf("%.30s: got %v after %d calls, want a timeout after %d", line, err, calls, last)
 			}
+		}
+	}
+}
+
+// Each query has one step that needs much memory. A search must ask for it first, and return a refusal.
+func TestEveryStepReservesItsMemory(t *testing.T) {
+	const rows, limit = 10_000, 100_000
+	x := newIndex("SCHEMA id TAG n NUMERIC t TEXT long TEXT v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2")
+	one := blobOf([]float32{1})
+	for i := range rows {
+		x.Put(fmt.Sprint(i), hashOf(1, "id", fmt.Sprint(i), "n", fmt.Sprint(i%2), "t", fmt.Sprint("x w", i), "v", one))
+	}
+	x.Put("long", hashOf(1, "id", "long", "long", strings.Repeat("y z ", limit/4+1)))
+	errRefused := errors.New("refused")
+	try := func(line string, limit int64) error {
+		q := must(ParseQuery(x.Definition(), split(line+" DIALECT 2 PARAMS 2 v f32:1")))
+		_, err := x.Search(q, 0, nil, func(bytes int64) error {
+			if bytes > limit {
+				return errRefused
+			}
+			return nil
+		})
+		return err
+	}
+	for name, line := range map[string]string{
+		"candidates": "* LIMIT 9000 1",
+		"hits":       "* LIMIT 0 2000",
+		"sort keys":  "@id:{long} SORTBY long WITHSORTKEYS",
+		"neighbors":  "`*=>[KNN 9000 @v $v]` LIMIT 0 0",
+		"scores":     "x",
+		"expansions": "@id:{" + strings.Repeat("w'*'|", 3) + "z} LIMIT 0 0",
+		"operands":   "`w1* w1* " + strings.Repeat("w1* ", 30) + "` SLOP 0 LIMIT 0 0",
+		"positions":  "`y z` SLOP 0 LIMIT 0 0",
+		"unions":     "`" + strings.Repeat("(@n:[0 0]|", 20) + "z" + strings.Repeat(")", 20) + "` LIMIT 0 0",
+		"nodes":      repeat("a%d|", 1000) + "z LIMIT 0 0",
+	} {
+		if err := try(line, limit); !errors.Is(err, errRefused) {
+			t.Errorf("%s: got %v", name, err)
+		}
+		if err := try(line, 20*limit); err != nil {
+			t.Errorf("%s with more memory: %v", name, err)
+		}
+	}
+	for _, line := range []string{"@id:{1|2} LIMIT 0 1000000", "`@id:{1|2}=>[KNN 1000000 @v $v]`", "* SORTBY n"} {
+		if err := try(line, 0); err != nil {
+			t.Errorf("%s: %v", line, err)
+		}
+	}
+}
+
+func TestRenderingCanBeStopped(t *testing.T) {
+	const depth = 100
+	deep := jsonOf(1, strings.Repeat(`{"a":`, depth)+"1"+strings.Repeat("}", depth))
+	wide := hashOf(1, strings.Fields(repeat("f%d v ", 30_000))...)
+	for _, c := range []struct {
+		definition, query string
+		document          *command.Document
+	}{
+		{"ON JSON SCHEMA $.t TAG", "* RETURN 1 $..*..*..*..absent", deep},
+		{"SCHEMA t TAG", "* RETURN 3 a b c", wide},
+		{"SCHEMA t TAG", "*", wide},
+	} {
+		x := newIndex(c.definition)
+		x.Put("k", c.document)
+		calls := 0
+		renderer := must(search(x, 0, split(c.query)...)).NewRenderer(false, math.MaxInt, func() error {
+			if calls++; calls >= 2 {
+				return ErrTimeout
+			}
+			return nil
+		})
+		_, err := renderer.Render(0, c.document)
+		if !errors.Is(err, ErrTimeout) || renderer.work > int64(2*len(c.document.Content)+3*pollInterval) {
+			t.Errorf("%s: got %v after scanning %d bytes", c.query, err, renderer.work)
 		}
 	}
 }
@@ -132,7 +206,7 @@ func TestFieldsDoNotMultiplyTheCostOfALargeDocument(t *testing.T) {
 	d := hashOf(1, "large", strings.Repeat("x", 1<<20))
 	x := newIndex("SCHEMA " + repeat("large AS f%d TAG ", maxFields))
 	x.Put("k", d)
-	if s := x.Stats(); !strings.Contains(s.LastFailure, fmt.Sprint(maxRowBytes)) || s.Memory > 1<<20 {
+	if s := x.Stats(); !strings.Contains(s.LastFailure, fmt.Sprint(testRowBytes)) || s.Memory > 1<<20 {
 		t.Errorf("got %+v", s)
 	}
 
@@ -154,7 +228,7 @@ func TestPathsCountTowardsTheWorkOfAReply(t *testing.T) {
 	x := newIndex("ON JSON SCHEMA $.t TAG")
 	x.Put("k", d)
 	for path, want := range map[string]error{"$.a": nil, "$..*..*..*..absent": ErrReplyTooLarge} {
-		renderer := must(search(x, 0, "*", "RETURN", "1", path)).NewRenderer(false, math.MaxInt)
+		renderer := must(search(x, 0, "*", "RETURN", "1", path)).NewRenderer(false, math.MaxInt, nil)
 		renderer.work = maxReturnWork - workLeft
 		if _, err := renderer.Render(0, d); !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", path, err, want)
@@ -182,13 +256,13 @@ func TestResultOutlivesItsRows(t *testing.T) {
 func TestReadersShareAnIndex(t *testing.T) {
 	x := articles.build(600)
 	q := must(ParseQuery(x.Definition(), split("`(word0|word1*) -\"word2 word3\" @labels:{news}` WITHSCORES")))
-	want := must(x.Search(q, 1200, nil))
+	want := must(x.Search(q, 1200, nil, nil))
 	var readers sync.WaitGroup
 	for range 4 {
 		readers.Go(func() {
 			save(x)
 			x.AppendInfo(nil, "x", false, 1200)
-			if got := must(x.Search(q, 1200, nil)); got.Total == 0 || !reflect.DeepEqual(got, want) {
+			if got := must(x.Search(q, 1200, nil, nil)); got.Total == 0 || !reflect.DeepEqual(got, want) {
 				t.Errorf("got %v, want %v", got, want)
 			}
 		})

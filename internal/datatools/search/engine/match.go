@@ -39,7 +39,7 @@ func (e *evaluation) match(n *node, within *roaring.Bitmap) *roaring.Bitmap {
 	case orNode:
 		found := roaring.New()
 		for _, child := range n.children {
-			found.Or(e.match(child, within))
+			found.Or(e.matchWhileHolding(found, child, within))
 		}
 		return found
 	case notNode:
@@ -73,10 +73,22 @@ func (e *evaluation) matchAll(nodes []*node, within *roaring.Bitmap) *roaring.Bi
 	slices.SortFunc(steps, func(a, b step) int {
 		return cmp.Or(cmp.Compare(a.rows, b.rows), cmp.Compare(a.node.kind, b.node.kind))
 	})
+	found := within
 	for _, s := range steps {
-		within = e.match(s.node, within)
+		if found == within {
+			found = e.match(s.node, within)
+		} else {
+			found = e.matchWhileHolding(found, s.node, found)
+		}
 	}
-	return within
+	return found
+}
+
+// matchWhileHolding is match for a caller that keeps a set of its own meanwhile. Each level of nesting may do so.
+func (e *evaluation) matchWhileHolding(own *roaring.Bitmap, n *node, within *roaring.Bitmap) *roaring.Bitmap {
+	defer e.releaseTo(e.held)
+	e.hold(int(own.GetSizeInBytes()))
+	return e.match(n, within)
 }
 
 // estimate returns an upper bound of the rows that match, as far as it is known without a scan.
@@ -110,10 +122,16 @@ func (e *evaluation) estimate(n *node) (rows int) {
 	return min(rows, unknown)
 }
 
-// expand returns the terms of one field that a word or a list of tags selects, in ascending order.
+// expand returns the terms of one field that a word or a list of tags selects, in ascending order. A caller that
+// keeps them during another expansion must hold their memory.
 func (e *evaluation) expand(n *node, f *field) (terms []uint32) {
+	defer e.releaseTo(e.held)
 	for i := range n.patterns {
+		before := sliceBytes(terms)
 		terms = append(terms, n.patterns[i].expand(e.dictionary(f), &e.budget)...)
+		if !e.hold(sliceBytes(terms) - before) {
+			return nil
+		}
 		if len(terms) > 2*len(e.dictionary(f).postings) { // many patterns may select the same terms
 			terms = sortDistinct(terms)
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command/geo"
+	"unsafe"
 )
 
 // node is a part of a query. The fields below weight apply only to the kinds that they name.
@@ -82,4 +83,16 @@ type vectorClause struct {
 	count  int     // of KNN
 	radius float64 // infinite for KNN
 	name   string  // of the distance, or ""
+}
+
+// memory returns the bytes of a node and of those below it.
+func (n *node) memory() int {
+	bytes := int(unsafe.Sizeof(*n)) + sliceBytes(n.children) + sliceBytes(n.patterns)
+	for _, p := range n.patterns {
+		bytes += sliceBytes(p.text) + sliceBytes(p.stem)
+	}
+	for _, child := range n.children {
+		bytes += child.memory()
+	}
+	return bytes
 }

@@ -25,26 +25,32 @@ var anyProximity = proximity{slop: anySlop}
 // termSets holds terms in ascending order, by the position of their field.
 type termSets map[int][]uint32
 
+const termSetsBytes = 336 // of a small map
+
 // keepClose returns the rows in which the operands of an intersection are close enough. An operand is wherever one of
 // its words is. One that is nowhere, such as a tag, does not count.
 func (e *evaluation) keepClose(n *node, rows *roaring.Bitmap) *roaring.Bitmap {
 	if n.proximity == anyProximity {
 		return rows
 	}
+	defer e.releaseTo(e.held)
 	var operands []termSets
 	for _, child := range n.children {
 		sets := termSets{}
 		e.collectWords(sets, child)
 		if len(sets) > 0 {
 			operands = append(operands, sets)
+			e.hold(termSetsBytes)
 		}
 	}
 	texts := e.index.definition.searchableTexts()
 	return e.filter(rows, func(row uint32) bool {
+		defer e.releaseTo(e.held)
 		var places [][]int
 		for _, sets := range operands {
 			if positions := e.findPositions(sets, texts, row); len(positions) > 0 {
 				places = append(places, positions)
+				e.hold(sliceBytes(positions))
 			}
 		}
 		return len(places) < 2 || n.proximity.allows(places, &e.budget)
@@ -63,7 +69,9 @@ func (e *evaluation) collectWords(sets termSets, n *node) {
 	}
 	for _, f := range n.fields {
 		if terms := e.expand(n, f); len(terms) > 0 {
+			before := sliceBytes(sets[f.position])
 			sets[f.position] = sortDistinct(append(sets[f.position], terms...))
+			e.hold(sliceBytes(sets[f.position]) - before)
 			e.spend(len(sets[f.position]))
 		}
 	}

@@ -10,29 +10,37 @@ import (
 // Renderer encodes the fields that the hits of a result show. So the caller need not keep a document of which the
 // query returns only a part.
 type Renderer struct {
+	budget
 	query    *Query
 	hits     []Hit
 	paths    []jsondoc.Path // for each output
 	maxBytes int
 	content  writer // of the current hit
 	fields   int    // in content
-	work     workCount
-	err      error
+	work     int64  // scanned bytes, towards maxReturnWork
 }
 
-// workCount counts scanned bytes towards maxReturnWork. A JSON path can scan its document many times.
-type workCount int64
+// pathHost counts the work of a JSON path, which can scan its document many times.
+type pathHost struct {
+	renderer *Renderer
+	meter    jsondoc.Meter
+}
 
-// Charge implements jsondoc.Host.
-func (c *workCount) Charge(bytes int) { *c += workCount(bytes) }
+// Charge implements jsondoc.Host. It can't return an error, so it ends the path by a reservation that is refused.
+func (h *pathHost) Charge(bytes int) {
+	if !h.renderer.charge(bytes) {
+		h.meter.Reserve(0)
+	}
+}
 
 // Reserve implements jsondoc.Host.
-func (c *workCount) Reserve(int) bool { return true }
+func (h *pathHost) Reserve(int) bool { return h.renderer.err == nil }
 
 // NewRenderer returns a Renderer for a protocol. It fails with ErrReplyTooLarge if one hit exceeds maxBytes.
-func (r *Result) NewRenderer(resp3 bool, maxBytes int) *Renderer {
+// It calls stop as Search does.
+func (r *Result) NewRenderer(resp3 bool, maxBytes int, stop func() error) *Renderer {
 	q := r.query
-	w := &Renderer{query: q, hits: r.Hits, maxBytes: maxBytes, content: writer{resp3: resp3}}
+	w := &Renderer{budget: budget{stop: stop}, query: q, hits: r.Hits, maxBytes: maxBytes, content: writer{resp3: resp3}}
 	w.paths = make([]jsondoc.Path, len(q.outputs))
 	for i, out := range q.outputs {
 		if q.definition.json && out.yield == fromDocument {
@@ -42,8 +50,17 @@ func (r *Result) NewRenderer(resp3 bool, maxBytes int) *Renderer {
 	return w
 }
 
-// reserve reports whether the hit has room for more bytes. Otherwise it fails.
-func (w *Renderer) reserve(bytes int) bool {
+// charge accounts for scanned bytes, and reports whether the rendering may go on.
+func (w *Renderer) charge(bytes int) bool {
+	w.work += int64(bytes)
+	if w.err == nil && w.work > maxReturnWork {
+		w.err = ErrReplyTooLarge
+	}
+	return w.spend(bytes)
+}
+
+// checkRoom reports whether the hit has room for more bytes. Otherwise it fails.
+func (w *Renderer) checkRoom(bytes int) bool {
 	if w.err == nil && len(w.content.b)+bytes > w.maxBytes {
 		w.err = ErrReplyTooLarge
 	}
@@ -55,13 +72,12 @@ func (w *Renderer) reserve(bytes int) bool {
 func (w *Renderer) Render(hit int, d *command.Document) ([]byte, error) {
 	const distanceDigits = 12 // as in Redis
 	q, h := w.query, &w.hits[hit]
+	scanned := 0
 	if d != nil {
-		w.work += workCount(len(d.Content)) * workCount(len(q.outputs))
-	}
-	if w.work > maxReturnWork {
-		return nil, ErrReplyTooLarge
+		scanned = len(d.Content)
 	}
 	for i, out := range q.outputs {
+		w.charge(rowCost + scanned)
 		switch {
 		case w.err != nil:
 			return nil, w.err
@@ -75,6 +91,9 @@ func (w *Renderer) Render(hit int, d *command.Document) ([]byte, error) {
 	}
 	if q.allHashFields {
 		for name, value := range d.Fields() {
+			if !w.spend(rowCost*(1+len(q.outputs)) + len(value)) {
+				break
+			}
 			if !q.hasOutput(string(name)) {
 				w.addField(name, value)
 			}
@@ -89,7 +108,7 @@ func (w *Renderer) Render(hit int, d *command.Document) ([]byte, error) {
 }
 
 func (w *Renderer) addField(name, value []byte) {
-	if w.reserve(len(name) + len(value)) {
+	if w.checkRoom(len(name) + len(value)) {
 		w.content.bytes(name)
 		w.content.bytes(value)
 		w.fields++
@@ -107,16 +126,16 @@ func (w *Renderer) addHashField(out output, d *command.Document) {
 
 // addMatches adds the first match of a path as a plain value, or from dialect 3 on, all of them as a JSON array.
 func (w *Renderer) addMatches(name string, path jsondoc.Path, d *command.Document) {
-	doc := jsondoc.Open(d.Content, &jsondoc.Meter{Host: &w.work})
+	host := &pathHost{renderer: w}
+	host.meter.Host = host
+	doc := jsondoc.Open(d.Content, &host.meter)
 	if w.query.multiValued {
 		w.addAllMatches(name, path, &doc)
 	} else if n, found := doc.First(path); found && doc.Kind(n) != jsondoc.Null {
 		w.addField([]byte(name), plainValue(&doc, n))
 	}
-	if err := doc.Err(); err != nil {
+	if err := doc.Err(); err != nil && w.err == nil {
 		w.err = errorf("ERR RETURN %s: %v", name, err)
-	} else if w.work > maxReturnWork {
-		w.err = ErrReplyTooLarge
 	}
 }
 
@@ -124,7 +143,7 @@ func (w *Renderer) addAllMatches(name string, path jsondoc.Path, doc *jsondoc.Do
 	array := []byte{'['}
 	for n := range doc.Select(path) {
 		value := doc.Value(n)
-		if !w.reserve(len(array) + len(value)) {
+		if !w.checkRoom(len(array) + len(value)) {
 			return
 		}
 		array = append(append(array, value...), ',')

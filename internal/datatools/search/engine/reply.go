@@ -21,7 +21,7 @@ func (r *Result) AppendReply(b []byte, resp3 bool, contents [][]byte, maxBytes i
 		return b, errorf("ERR a hit lacks its document")
 	}
 	w := replyWriter{writer: writer{b: b, resp3: resp3}, query: r.query}
-	renderer := r.NewRenderer(resp3, maxBytes)
+	renderer := r.NewRenderer(resp3, maxBytes, nil)
 	w.begin(r)
 	for i := 0; i < len(r.Hits) && len(w.b)-len(b) <= maxBytes; i++ {
 		var content []byte

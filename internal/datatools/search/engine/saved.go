@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"math"
@@ -103,7 +104,8 @@ func (c *cell) appendEncoded(b []byte) []byte {
 
 // Load decodes what a Saver has written for an equal definition, and reads no byte beyond it. fill must fill its
 // argument with the next bytes, like io.ReadFull. Load returns ErrTooLarge once the index exceeds maxMemory bytes.
-func Load(d *Definition, fill func(b []byte) error, maxMemory int64) (*Index, error) {
+// For maxRowBytes, see New.
+func Load(d *Definition, fill func(b []byte) error, maxMemory, maxRowBytes int64) (*Index, error) {
 	preamble := make([]byte, preambleBytes)
 	if err := fill(preamble); err != nil {
 		return nil, err
@@ -114,7 +116,7 @@ func Load(d *Definition, fill func(b []byte) error, maxMemory int64) (*Index, er
 	if little.Uint64(preamble[len(savedFormat):]) != d.fingerprint {
 		return nil, errOtherDefinition
 	}
-	x := New(d)
+	x := New(d, maxRowBytes)
 	pieces := pieceReader{fill: fill, chain: d.fingerprint}
 	for {
 		rows, err := pieces.readNext()
@@ -131,6 +133,27 @@ func Load(d *Definition, fill func(b []byte) error, maxMemory int64) (*Index, er
 			return nil, ErrTooLarge
 		}
 	}
+}
+
+// Compact returns a copy without the memory that the index keeps for removed rows. All its rows are confirmed.
+// Compact only reads the index. It returns ErrTooLarge once the copy exceeds maxMemory bytes, or the error of stop.
+func (x *Index) Compact(maxMemory int64, stop func() error) (*Index, error) {
+	compacted := New(x.definition, x.maxRowBytes)
+	saver := x.NewSaver()
+	var encoded []byte
+	for row, m := range x.marks {
+		if m == unused {
+			continue
+		}
+		encoded = saver.appendRow(encoded[:0], uint32(row))
+		if err := cmp.Or(stop(), compacted.loadRows(encoded)); err != nil {
+			return nil, err
+		}
+		if compacted.Memory() > maxMemory {
+			return nil, ErrTooLarge
+		}
+	}
+	return compacted, nil
 }
 
 type pieceReader struct {

@@ -22,8 +22,12 @@ type scorer struct {
 	scores []float64 // of those rows
 }
 
-// score computes the scores of some rows that match n.
+// score computes the scores of some rows that match n. It returns nil if the search must stop.
 func (e *evaluation) score(n *node, rows *roaring.Bitmap) *scorer {
+	const rowBytes = 4 + 8 // in rows and scores
+	if !e.hold(rowBytes * int(rows.GetCardinality())) {
+		return nil
+	}
 	s := &scorer{
 		evaluation: e,
 		texts:      e.index.definition.searchableTexts(),
@@ -65,16 +69,25 @@ func (s *scorer) addNode(n *node, rows *roaring.Bitmap, weight float64) {
 		case n.kind == andNode || n.kind == phraseNode:
 			s.addNode(child, rows, weight)
 		case child.hasWords():
-			s.addNode(child, s.match(child, rows), weight)
+			s.addAlternative(child, rows, weight)
 		}
 	}
 }
 
+func (s *scorer) addAlternative(n *node, rows *roaring.Bitmap, weight float64) {
+	defer s.releaseTo(s.held)
+	matching := s.match(n, rows)
+	s.hold(int(matching.GetSizeInBytes()))
+	s.addNode(n, matching, weight)
+}
+
 func (s *scorer) addWord(n *node, rows *roaring.Bitmap, weight float64) {
+	defer s.releaseTo(s.held)
 	terms := make([][]uint32, len(n.fields))
 	with := roaring.New()
 	for i, f := range n.fields {
 		terms[i] = s.expand(n, f)
+		s.hold(sliceBytes(terms[i]))
 		s.dictionary(f).collectRows(with, terms[i], s.live, &s.budget)
 	}
 	count := float64(with.GetCardinality())

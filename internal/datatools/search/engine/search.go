@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"unsafe"
+
 	"github.com/RoaringBitmap/roaring/v2"
 )
 
@@ -19,16 +21,20 @@ type Hit struct {
 	sortKey   string    // for WITHSORTKEYS; "" if the hit has none
 }
 
-// Search evaluates a query as of now, in Unix milliseconds. Unless stop is nil, Search calls it after about every
-// 100 µs of work, and returns its first error.
-func (x *Index) Search(q *Query, now int64, stop func() error) (*Result, error) {
+// Memory returns the bytes that a hit holds outside of its struct.
+func (h *Hit) Memory() int { return len(h.Key) + len(h.sortKey) + sliceBytes(h.distances) }
+
+// Search evaluates a query as of now, in Unix milliseconds. It calls stop after about every 100 µs of work, and reserve
+// with its total memory whenever that has grown, unless it is small. It returns their first error. Both may be nil.
+func (x *Index) Search(q *Query, now int64, stop func() error, reserve func(bytes int64) error) (*Result, error) {
 	if q.definition.fingerprint != x.definition.fingerprint {
 		return nil, errorf("ERR the query was parsed for another definition of the index")
 	}
 	if q.filter == nil || q.nearest != nil && q.nearest.field.has(noIndex) {
 		return &Result{query: q}, nil
 	}
-	e := &evaluation{budget: budget{stop: stop}, index: x, live: x.withoutExpired(x.indexed, now)}
+	e := &evaluation{budget: budget{stop: stop, reserve: reserve}, index: x, live: x.withoutExpired(x.indexed, now)}
+	e.hold(q.filter.memory())
 	rows := e.match(q.filter, e.restrictToKeys(q.inKeys))
 	if q.nearest != nil {
 		rows = e.keepNearest(q.nearest, rows)
@@ -62,6 +68,7 @@ func (e *evaluation) restrictToKeys(keys []string) *roaring.Bitmap {
 
 // keepNearest applies KNN to the rows that have passed the filter, so it finds as many as there are.
 func (e *evaluation) keepNearest(c *vectorClause, rows *roaring.Bitmap) *roaring.Bitmap {
+	defer e.releaseTo(e.held)
 	nearest := roaring.New()
 	for _, best := range e.selectFirst(rows, c.count, e.byDistanceInBatches(c, rows)) {
 		if !best.missing {
@@ -107,8 +114,10 @@ func rowsOf(page []candidate) *roaring.Bitmap {
 
 // detach copies what a reply needs out of the index.
 func (e *evaluation) detach(q *Query, page []candidate, scores *scorer) []Hit {
+	if !e.hold(len(page) * int(unsafe.Sizeof(Hit{}))) {
+		return nil
+	}
 	hits := make([]Hit, 0, len(page))
-	size := 0
 	for _, c := range page {
 		h := Hit{Row: e.index.describeRow(c.row), Score: scores.get(c.row)}
 		for _, clause := range q.yields {
@@ -118,10 +127,7 @@ func (e *evaluation) detach(q *Query, page []candidate, scores *scorer) []Hit {
 			h.sortKey = q.formatSortKey(c)
 		}
 		hits = append(hits, h)
-		size += len(h.Key) + len(h.sortKey) + sliceBytes(h.distances)
-		if size > maxResultBytes {
-			e.err = ErrReplyTooLarge
-		}
+		e.hold(h.Memory())
 		if !e.spend(10*rowCost + len(h.sortKey)) {
 			return nil
 		}

@@ -1,0 +1,115 @@
+package search
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/datatools/search/control"
+	"github.com/distributedstorage/ds/internal/datatools/search/engine"
+	"github.com/distributedstorage/ds/internal/test/require"
+)
+
+func listTags(count int) string {
+	var tags strings.Builder
+	for i := range count {
+		fmt.Fprint(&tags, i, ",")
+	}
+	return tags.String()
+}
+
+func TestLargeRowIsAFailureUntilTheMemoryIsRaised(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := newFakeDisk(t)
+		r := startRig(t, newFakeStore(1), disk.attach, func(s *indexer) { s.budget = control.NewBudget(16 << 20) })
+		r.store.fill("a", 1)
+		r.store.set("a-large", hash("t", listTags(70_000)))
+		r.create("a")
+		r.expectCount("a", 1)
+		require.Equal(t, strings.Contains(r.describe("a").LastCause, "--search-memory"), true)
+		r.stop()
+		startRig(t, r.store, disk.attach).expectCount("a", 2)
+	})
+}
+
+func TestLongPageFitsIntoAFullIndexer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newFakeStore(1)
+		store.fill("a", 10_000)
+		r := startRig(t, store, func(s *indexer) {
+			s.budget = control.NewBudget(64 << 20)
+			s.budget.Rows = s.budget.Document // so there is nothing to borrow
+			s.replies.sharedLimit = s.budget.Replies
+		})
+		r.create("a")
+		require.Equal(t, len(r.ask("ft.search a * LIMIT 0 10000").Items), 20_001)
+	})
+}
+
+func TestLargeEvaluationsAreLimitedAndTakeTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newFakeStore(1)
+		for i := range 3000 {
+			store.set(fmt.Sprint("a", i), hash("n", fmt.Sprint(i)))
+		}
+		r := startRig(t, store, func(s *indexer) {
+			s.replies.sharedLimit = 30_000
+			s.budget.Rows = 400_000
+			s.budget.Document = 100_000
+		})
+		r.create("a")
+		r.expectError("ft.search a * LIMIT 2999 1 NOCONTENT", "--search-memory", "LIMIT or K")
+
+		synctest.Wait()
+		r.replies.large <- struct{}{}
+		reply := make(chan string, 1)
+		go func() { reply <- flatten(r.ask("ft.search a * SORTBY n LIMIT 1000 1 NOCONTENT")) }()
+		pass(time.Second)
+		r.store.set("a0", nil) // the waiting request must not hold the rows
+		r.expect("ft.search a @n:[0,1] LIMIT 0 1000000 NOCONTENT", "1 a1")
+		require.Equal(t, len(reply), 0)
+		<-r.replies.large
+		require.Equal(t, <-reply, "2999 a1001")
+		synctest.Wait()
+		require.Equal(t, r.replies.shared.Load()+int64(len(r.replies.large)), 0)
+	})
+}
+
+func TestTimeoutCoversRenderingButNotTheStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newFakeStore(1)
+		store.set("a", hash("t", "x", "u", strings.Repeat("u", 200_000)))
+		store.latency = 50 * time.Millisecond
+		r := startRig(t, store, replaceSearch(7, func(func() error) error {
+			pass(8 * time.Millisecond)
+			return nil
+		}))
+		r.create("a")
+		r.expect("ft.search a * RETURN 1 t TIMEOUT 6", "1 a t x")
+		r.expect("ft.search a * NOCONTENT TIMEOUT 7", "1 a")
+		r.expect("ft.search a * RETURN 1 t TIMEOUT 7", engine.ErrTimeout.Error())
+	})
+}
+
+func TestFreedIndexReturnsWhenAnotherHasShrunk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startCrowdedRig(t)
+		for i := range 3000 {
+			r.store.set(fmt.Sprint("b", i), hash("t", fmt.Sprint(i)))
+		}
+		r.create("b")
+		r.expectCount("b", 3000)
+		r.expectOverLimit("a")
+		for i := range 3000 {
+			if i%30 != 0 {
+				r.store.set(fmt.Sprint("b", i), nil)
+			}
+		}
+		pass(5 * time.Second)
+		r.expectCount("a", 3000)
+		r.expectCount("b", 100)
+		r.expect("ft.search b @t:{30} NOCONTENT", "1 b30")
+	})
+}

@@ -78,6 +78,10 @@ func TestSearchRefusals(t *testing.T) {
 			"(search has only FT.CREATE, FT.SEARCH, FT.INFO, FT.DROPINDEX and FT._LIST)"},
 		{"SELECT 1\r\nFT.CREATE i SCHEMA f TAG\r\nSELECT 0", "+OK -Cannot create index on db != 0 +OK"},
 	})
+	third := strings.Repeat("x", maxSearchBytes/3)
+	if got := r.call("FT.SEARCH", "i", "*", "PARAMS", "6", "a", third, "b", third, "c", third); !strings.Contains(got, errSearchTooLarge) {
+		t.Errorf("with long parameters: %.80q", got)
+	}
 	r.host.full = true
 	if got := r.call("FT.CREATE", "i", "SCHEMA", "f", "TAG"); !strings.HasPrefix(got, "-OOM") {
 		t.Errorf("above maxmemory: %q", got)

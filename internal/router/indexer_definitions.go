@@ -13,8 +13,8 @@ import (
 // The pause before another attempt to read the definitions doubles between these limits.
 const minDefinitionPause, maxDefinitionPause = 20 * time.Millisecond, time.Second
 
-// definitionWatch tells when the store may have got its first index, whether by FT.CREATE, a restore or a standby's
-// applier: when a core begins to serve at a format level with search, and when it writes the key of the definitions.
+// definitionWatch tells when the store may have got its first index or lost its last, whatever the cause: when a core
+// begins to serve at a format level with search, writes the key of the definitions, or flushes a database.
 type definitionWatch struct {
 	due       chan struct{} // the key must be read
 	hasSearch bool          // as of the latest step; guarded by Router.mu
@@ -23,7 +23,7 @@ type definitionWatch struct {
 func (w *definitionWatch) recordLocked(e *step.Effects) {
 	hadSearch := w.hasSearch
 	w.hasSearch = e.Level >= kv.LevelSites
-	if w.hasSearch && (e.WroteIndexes || !hadSearch) {
+	if w.hasSearch && (e.WroteIndexes || e.Flushed > 0 || !hadSearch) {
 		select {
 		case w.due <- struct{}{}:
 		default:

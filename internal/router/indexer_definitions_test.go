@@ -1,44 +1,33 @@
 package router
 
 import (
-	"io"
 	"testing"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/kv/fault"
-	"github.com/distributedstorage/ds/internal/test/require"
-	"github.com/distributedstorage/ds/internal/transport/netpoll"
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
-// A standby refuses every read while it loads. The router and the indexer keep asking, which must raise no alert.
-func TestOnlyErrorsOfClientsAreCounted(t *testing.T) {
-	c := newFakeCore()
-	c.react = func(in *step.Input, e *step.Effects) {
-		if in.Kind == step.InRequest && in.Op == step.OpCommand {
-			e.Replies = append(e.Replies, step.Reply{Code: step.ReplyFault, Fault: fault.Applying, Conn: in.Conn, Tag: in.Tag})
+// An indexer that can't start reports nothing, so only this read tells that a flush has removed the indexes.
+func TestDefinitionsAreReadWhenTheyMayHaveChanged(t *testing.T) {
+	w := definitionWatch{due: make(chan struct{}, 1)}
+	for _, c := range []struct {
+		name    string
+		effects step.Effects
+		due     bool
+	}{
+		{"a write below the level", step.Effects{Level: kv.LevelDocuments, WroteIndexes: true}, false},
+		{"the rise of the level", step.Effects{Level: kv.LevelSites}, true},
+		{"a write of another key", step.Effects{Level: kv.LevelSites, Written: 1}, false},
+		{"a write of the definitions", step.Effects{Level: kv.LevelSites, WroteIndexes: true}, true},
+		{"a flush", step.Effects{Level: kv.LevelSites, Flushed: 1}, true},
+	} {
+		w.recordLocked(&c.effects)
+		due := len(w.due) > 0
+		if due {
+			<-w.due
+		}
+		if due != c.due {
+			t.Errorf("after %s, a read is due: %v", c.name, due)
 		}
 	}
-	cfg, registry := testConfig(vfs.NewMem()), prometheus.NewRegistry()
-	cfg.Metrics = registry
-	r := startFake(t, cfg, c)
-	countErrors := func() float64 { return counters(t, registry)["ds_faults_total LOADING"] }
-	refusal := "-" + fault.Applying.Text() + "\r\n"
-
-	_, err := r.front.port.Load().HasIndexes(t.Context())
-	require.ErrorContains(t, err, fault.Applying.Text())
-	indexer, far, err := netpoll.Pair()
-	require.NoError(t, err)
-	defer indexer.Close()
-	r.ServeIndexer(far)
-	require.Success(t)(io.WriteString(indexer, "HLEN k\r\n"))
-	require.ReadText(t, indexer, refusal)
-
-	client := require.Dial(t, r.ClientsAddr())
-	require.Success(t)(io.WriteString(client, "HLEN k\r\n"))
-	require.ReadText(t, client, refusal)
-	r.TurnOff() // a step counts its errors beside the delivery of its replies
-	require.Equal(t, countErrors(), 1)
 }

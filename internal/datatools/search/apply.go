@@ -161,6 +161,10 @@ func listKeys(entries []entry) []string {
 
 // put replaces the row of a key. d is nil if the key holds no document.
 func (w *worker) put(key string, d *command.Document) error {
+	if d != nil && len(d.Content) >= accountBytes {
+		w.largePut <- struct{}{}
+		defer func() { <-w.largePut }()
+	}
 	before := w.x.rows.Memory()
 	w.x.rows.Put(key, d)
 	delete(w.unreadable, key)

@@ -1,14 +1,17 @@
 package search
 
 import (
+	"encoding/binary"
 	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/datatools/search/control"
 	"github.com/distributedstorage/ds/internal/datatools/search/engine"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -31,6 +34,36 @@ func TestLargeRowIsAFailureUntilTheMemoryIsRaised(t *testing.T) {
 		require.Equal(t, strings.Contains(r.describe("a").LastCause, "--search-memory"), true)
 		r.stop()
 		startRig(t, r.store, disk.attach).expectCount("a", 2)
+	})
+}
+
+func TestLargeDocumentsAreIndexedOneAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startRig(t, newFakeStore(1))
+		r.largePut <- struct{}{}
+		r.store.set("a", hash("t", strings.Repeat("x", accountBytes)))
+		r.store.fill("b", 1)
+		r.create("a")
+		r.create("b")
+		r.expectCount("b", 1)
+		pass(time.Second)
+		documents := r.describe("a").Documents
+		<-r.largePut
+		require.Equal(t, documents, 0)
+		r.expectCount("a", 1)
+	})
+}
+
+func TestSmallDocumentsWithLargeRowsAreAccountedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newIndexer(newFakeStore(1), control.NewBudget(1<<30), &rowFile{}, nil)
+		definition, err := engine.ParseDefinition([]string{"SCHEMA", "t", "TAG"})
+		require.NoError(t, err)
+		w := &worker{indexer: s, x: &index{rows: engine.New(definition, s.budget.Row)}}
+		tags := listTags(3000)
+		content := append(binary.AppendUvarint([]byte("\x01t"), uint64(len(tags))), tags...)
+		require.NoError(t, w.put("k", &command.Document{Head: kv.Head{Kind: kv.Live, Type: kv.TypeHash}, Content: content}))
+		require.Equal(t, w.x.stats.Memory, w.x.rows.Memory())
 	})
 }
 

@@ -33,7 +33,9 @@ type resultPage struct {
 	// The slices have one element for each hit, or none if the reply needs no document.
 	contents [][]byte            // nil until the hit's document is rendered
 	sources  []*command.Document // those documents, without their content
-	recalled []*command.Document // recent documents that are not rendered yet
+	recalled []*command.Document // documents from memory that are not rendered yet
+
+	neighbors map[string]*command.Document // for the next attempt; see readNeighbors
 }
 
 func newResultPage(result *engine.Result, v view, timer *queryTimer) *resultPage {
@@ -46,6 +48,10 @@ func newResultPage(result *engine.Result, v view, timer *queryTimer) *resultPage
 
 // recallDocuments takes what it can from the previous attempt, which may be nil, and from the recent documents.
 func (r *request) recallDocuments(p, previous *resultPage) {
+	var neighbors map[string]*command.Document
+	if previous != nil {
+		neighbors = previous.neighbors
+	}
 	earlier := map[string]int{}
 	if previous != nil && previous.text == p.text {
 		for i := range previous.sources {
@@ -59,6 +65,8 @@ func (r *request) recallDocuments(p, previous *resultPage) {
 		if at, known := earlier[h.Key]; known && isAsOf(previous.sources[at], h.Version, p.now) {
 			p.setContent(i, previous.sources[at], previous.contents[at])
 		} else if d := r.recent.get(h.Key); isAsOf(d, h.Version, p.now) {
+			p.recalled[i] = d
+		} else if d := neighbors[h.Key]; isAsOf(d, h.Version, p.now) {
 			p.recalled[i] = d
 		}
 	}

@@ -20,6 +20,7 @@ type Query struct {
 	sortDistance  *vectorClause
 	descending    bool
 	offset, limit int
+	margin        int // see WithMargin
 
 	outputs       []output
 	allHashFields bool // the outputs are followed by the whole hash
@@ -95,6 +96,13 @@ func ParseQuery(d *Definition, args []string) (*Query, error) {
 
 // TimeoutMillis returns the argument of TIMEOUT, or 0. The caller enforces it through the stop function of Search.
 func (q *Query) TimeoutMillis() int64 { return q.timeoutMillis }
+
+// WithMargin returns a query whose result also names up to n matches on each side of the page.
+func (q *Query) WithMargin(n int) *Query {
+	wider := *q
+	wider.margin = n
+	return &wider
+}
 
 func (q *Query) parseOption(a *arguments, o *queryOptions) {
 	option := a.nextKeyword("FT.SEARCH")

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"unsafe"
 
 	"github.com/RoaringBitmap/roaring/v2"
@@ -8,9 +9,10 @@ import (
 
 // Result is one page of a search. It shares no memory with the index.
 type Result struct {
-	Total int // of all pages
-	Hits  []Hit
-	query *Query
+	Total     int // of all pages
+	Hits      []Hit
+	Neighbors []string // the keys of the matches after the page, and then of those before it; see Query.WithMargin
+	query     *Query
 }
 
 // Hit is a row that matches.
@@ -41,7 +43,7 @@ func (x *Index) Search(q *Query, now int64, stop func() error, reserve func(byte
 	}
 	result := &Result{Total: int(rows.GetCardinality()), query: q}
 	if q.limit > 0 && q.offset < result.Total {
-		result.Hits = e.selectPage(q, rows)
+		result.Hits, result.Neighbors = e.selectPage(q, rows)
 	}
 	if e.err != nil {
 		return nil, e.err
@@ -78,7 +80,7 @@ func (e *evaluation) keepNearest(c *vectorClause, rows *roaring.Bitmap) *roaring
 	return nearest
 }
 
-func (e *evaluation) selectPage(q *Query, rows *roaring.Bitmap) []Hit {
+func (e *evaluation) selectPage(q *Query, rows *roaring.Bitmap) (hits []Hit, neighbors []string) {
 	var scores *scorer
 	var o order
 	switch {
@@ -93,15 +95,19 @@ func (e *evaluation) selectPage(q *Query, rows *roaring.Bitmap) []Hit {
 		o = byNumber(func(row uint32) float64 { return -scores.get(row) })
 	}
 	o.descending = q.descending
-	first := e.selectFirst(rows, q.offset+q.limit, o)
+	end := min(q.offset+q.limit, int(rows.GetCardinality()))
+	first := e.selectFirst(rows, end+q.margin, o)
 	if e.err != nil {
-		return nil
+		return nil, nil
 	}
-	page := first[q.offset:]
+	for _, c := range slices.Concat(first[end:], first[max(0, q.offset-q.margin):q.offset]) {
+		neighbors = append(neighbors, e.index.key(c.row))
+	}
+	page := first[q.offset:end]
 	if q.withScores && scores == nil {
 		scores = e.score(q.filter, rowsOf(page))
 	}
-	return e.detach(q, page, scores)
+	return e.detach(q, page, scores), neighbors
 }
 
 func rowsOf(page []candidate) *roaring.Bitmap {

@@ -14,18 +14,27 @@ const (
 
 // BusyKeys holds the keys that were rewritten between a cut and their read. A read after the cut may never find
 // such a key in the cut's version, so it is read in a transaction that also places the cut.
+//
+// Each cut pays for all busy keys. So a key becomes busy only the second time: the store rewrites each large document
+// once, just after its creation.
 type BusyKeys struct {
-	keys  map[string]busyKey
-	bytes int64
+	keys       map[string]busyKey
+	bytes      int64
+	candidates map[string]bool // the keys that were added before
 }
 
 type busyKey struct {
 	changedAt uint64 // the number of a cut
+	seq       uint64 // of the key's version at that cut
 	bytes     int64
 }
 
-// Add marks a key whose document has a size, unless the documents would then exceed maxBytes.
+// Add marks a key whose document has a size, unless that is its first time or the documents would exceed maxBytes.
 func (b *BusyKeys) Add(key string, cut uint64, size, maxBytes int64) {
+	if !b.candidates[key] {
+		b.addCandidate(key)
+		return
+	}
 	b.Remove(key)
 	if len(b.keys) == maxBusyKeys || b.bytes+size > maxBytes {
 		return
@@ -35,6 +44,13 @@ func (b *BusyKeys) Add(key string, cut uint64, size, maxBytes int64) {
 	}
 	b.keys[key] = busyKey{changedAt: cut, bytes: size}
 	b.bytes += size
+}
+
+func (b *BusyKeys) addCandidate(key string) {
+	if b.candidates == nil || len(b.candidates) == maxBusyKeys {
+		b.candidates = map[string]bool{}
+	}
+	b.candidates[key] = true
 }
 
 // Remove forgets a key.
@@ -56,8 +72,10 @@ func (b *BusyKeys) Select(cut uint64) []string {
 	return slices.Sorted(maps.Keys(b.keys))
 }
 
-func (b *BusyKeys) noteChange(key string, cut uint64) {
-	if k, busy := b.keys[key]; busy {
+// noteVersion records the version of a key at a cut. A batch has each busy key, whether it has changed or not.
+func (b *BusyKeys) noteVersion(key string, cut, seq uint64) {
+	if k, busy := b.keys[key]; busy && k.seq != seq {
+		k.seq = seq
 		k.changedAt = max(k.changedAt, cut)
 		b.keys[key] = k
 	}

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -60,12 +61,15 @@ func TestBacklogShedsDocumentsBeforeKeys(t *testing.T) {
 
 func TestBusyKeysAreBoundedAndCalmDown(t *testing.T) {
 	var busy BusyKeys
-	busy.Add("calm", 1, 40, 100)
-	busy.Add("hot", 1, 40, 100)
-	busy.Add("excess", 1, 40, 100)
-	require.Equal(t, len(busy.Select(2)), 2)
-	busy.noteChange("hot", 10)
-	require.Equal(t, busy.Select(calmCuts + 2)[0], "hot")
+	for _, key := range []string{"once", "calm", "calm", "hot", "hot", "excess", "excess"} {
+		busy.Add(key, 1, 40, 100)
+	}
+	require.Equal(t, fmt.Sprint(busy.Select(2)), "[calm hot]")
+	for cut := uint64(2); cut <= 10; cut++ {
+		busy.noteVersion("calm", cut, 1)
+		busy.noteVersion("hot", cut, cut)
+	}
+	require.Equal(t, fmt.Sprint(busy.Select(calmCuts+3)), "[hot]")
 }
 
 func TestVictimIsTheLargestOfTheWeakest(t *testing.T) {

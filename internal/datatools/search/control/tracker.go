@@ -73,7 +73,7 @@ func (t *Tracker) Receive(cut Cut, changes []Change) {
 	}
 	for _, c := range changes {
 		t.backlog.put(c)
-		t.Busy.noteChange(c.Key, cut.Number)
+		t.Busy.noteVersion(c.Key, cut.Number, c.Head.Version.Seq)
 		t.NoteHead(c.Head)
 	}
 }

@@ -3,6 +3,7 @@ package search
 import (
 	"context"
 	"fmt"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -46,4 +47,37 @@ func TestSearchOutrunsABulkUpdate(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestKeyIsNotReadWithEachCutOnceItIsCalm(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newFakeStore(1)
+		store.latency = time.Millisecond
+		store.fill("a", 1)
+		r := startRig(t, store)
+		r.create("a")
+		r.expectCount("a", 1)
+		countBusy := func() int {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			return len(r.mu.indexes["a"].tracker.Busy.Select(r.mu.nextCut))
+		}
+
+		var writer sync.WaitGroup
+		writer.Go(func() {
+			for range 500 {
+				store.set("a0", &record{fields: map[string]string{"t": "x"}, paged: true})
+				pass(store.latency / 10)
+			}
+		})
+		for range 3 {
+			r.expectCount("a", 1)
+		}
+		writer.Wait()
+		require.Equal(t, countBusy(), 1)
+		for range 100 {
+			r.expectCount("a", 1)
+		}
+		require.Equal(t, countBusy(), 0)
+	})
 }

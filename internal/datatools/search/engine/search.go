@@ -100,14 +100,23 @@ func (e *evaluation) selectPage(q *Query, rows *roaring.Bitmap) (hits []Hit, nei
 	if e.err != nil {
 		return nil, nil
 	}
-	for _, c := range slices.Concat(first[end:], first[max(0, q.offset-q.margin):q.offset]) {
-		neighbors = append(neighbors, e.index.key(c.row))
-	}
+	neighbors = e.detachKeys(slices.Concat(first[end:], first[max(0, q.offset-q.margin):q.offset]))
 	page := first[q.offset:end]
 	if q.withScores && scores == nil {
 		scores = e.score(q.filter, rowsOf(page))
 	}
 	return e.detach(q, page, scores), neighbors
+}
+
+func (e *evaluation) detachKeys(candidates []candidate) (keys []string) {
+	for _, c := range candidates {
+		key := e.index.key(c.row)
+		if !e.hold(int(unsafe.Sizeof(key)) + len(key)) {
+			return nil
+		}
+		keys = append(keys, key)
+	}
+	return keys
 }
 
 func rowsOf(page []candidate) *roaring.Bitmap {

@@ -9,6 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/changes"
+	"github.com/distributedstorage/ds/internal/kv/tree"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
@@ -138,5 +139,6 @@ func (c *storeClient) decodeRecord(h kv.Head, value []byte, now int64) *command.
 	var r command.Record
 	r.Begin(&h, bytes.Clone(value)) // the document must not keep the whole batch alive
 	c.trees.Begin()
+	defer c.trees.Cache.Evict(tree.Of(value)) // a large document without pages would stay there
 	return r.Document(&command.Env{Now: now, Trees: c.trees})
 }

@@ -18,6 +18,7 @@ import (
 // indexChecks are the ruleChecks for the rules of rounds/document_changes.go.
 var indexChecks = []ruleCheck{
 	{"a cut has the newest record of each key with a prefix", withIndexer(logPrefixes), nil},
+	{"a large document has its value until its first checkpoint", withIndexer(logLargeDocument, longRecords), nil},
 	{"a cut of documents waits for its writes", withIndexer(cutUnsettledDocument), nil},
 	{"a cut's time is durable if a row expires", withIndexer(expireRowAtCut), []planted.Bug{"CutTimeNotDurable"}},
 	{"also if a logged field does", withIndexer(expireLoggedField), nil},
@@ -37,6 +38,8 @@ var indexChecks = []ruleCheck{
 const indexerConn step.ConnID = 100
 
 func smallLogs(c *step.Config) { c.TxnBytes = 64 << 10 }
+
+func longRecords(c *step.Config) { c.Trees.MaxDirtyNodes, c.Trees.MaxRecordBytes = 1000, 10_000 }
 
 // indexer is a connection that sends DS CHANGES.
 type indexer struct {
@@ -131,6 +134,21 @@ func logPrefixes(x *feedWorld, all *indexer) {
 	some.finish(some.startCut(0))
 	all.run("del a b")
 	some.expectCut("b-")
+}
+
+func logLargeDocument(x *feedWorld, ix *indexer) {
+	ix.start(clientConn, statementInput(strings.Replace(fillCommand("c", "f"), "rpush", "hset", 1)))
+	var cuts []uint64
+	for range 10 {
+		cuts = append(cuts, ix.startCut(0))
+		x.SettlePartly(1)
+	}
+	x.Pass(1000)
+	var seen string
+	for _, tag := range append(cuts, ix.startCut(0)) {
+		seen += describeCut(ix.finish(tag))
+	}
+	x.expect(strings.HasPrefix(seen, "c=c?"), "the cuts are %q", seen)
 }
 
 func cutUnsettledDocument(x *feedWorld, ix *indexer) {

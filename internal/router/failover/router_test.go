@@ -287,7 +287,7 @@ func TestTwoVolumesAreLost(t *testing.T) {
 	s.stop(0, 1, 2)
 
 	cfg := s.cfg[2].Router
-	cfg.Alone, cfg.Core.Adopt = true, true
+	cfg.Alone, cfg.Core.Adopt, cfg.Metrics = true, true, nil
 	alone := router.New(cfg)
 	require.NoError(t, alone.Start(t.Context()))
 	t.Cleanup(alone.TurnOff)

@@ -11,6 +11,8 @@ func FailedJournal() []goleak.Option {
 		goleak.IgnoreAnyFunction(pebble + ".(*commitPipeline).publish"),
 		goleak.IgnoreAnyFunction(pebble + ".(*ConcurrencyLimitScheduler).periodicGranter"),
 		goleak.IgnoreAnyFunction(pebble + ".(*cleanupManager).mainLoop"),
+		// only a failure makes the journal stop waiting for such a call, as for a Close that awaits a fenced flush
+		goleak.IgnoreAnyFunction("github.com/distributedstorage/ds/internal/router/journal.(*Journal).runUntilFailure.func1"),
 		// these wait for locks that a fenced goroutine holds
 		goleak.IgnoreAnyFunction(pebble + ".(*DB).compact"),
 		goleak.IgnoreAnyFunction(pebble + ".(*DB).flush"),

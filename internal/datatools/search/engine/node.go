@@ -2,9 +2,9 @@ package engine
 
 import (
 	"slices"
+	"unsafe"
 
 	"github.com/distributedstorage/ds/internal/command/geo"
-	"unsafe"
 )
 
 // node is a part of a query. The fields below weight apply only to the kinds that they name.

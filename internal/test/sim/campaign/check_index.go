@@ -88,6 +88,11 @@ func (ic *indexChecker) checkBatch(ir *indexReader, b *changes.Batch) {
 			ic.failf("SEARCH", string(e.Key), "a cut has %q as %s, which is not durable", e.Key, ic.w.Head(e.Head))
 		}
 	}
+	// A router on an empty volume has any time, but lists nothing. So no search uses its cuts.
+	servesSearches := !b.Broken && (ir.phase == indexCompared || ir.phase == indexCurrent)
+	if !servesSearches {
+		return
+	}
 	if b.Now < ic.durableTime {
 		ic.failf("SEARCH", "", "a cut has the time %d, but an earlier one has hidden a key at %d", b.Now, ic.durableTime)
 	}

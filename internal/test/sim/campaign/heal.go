@@ -38,8 +38,10 @@ func (hl *healer) heal() {
 	hl.awaitConvergence()
 	hl.scrubIfCorrupt()
 	if hl.p.Seed%4 == 0 && hl.out.Failure == nil {
+		hl.stopIndexReaders(true) // a listing asks one replica, and so can't notice a silent loss
 		hl.dropRecords()
 		hl.awaitConvergence()
+		hl.stopIndexReaders(false)
 	}
 	if hl.group != nil && hl.out.Failure == nil {
 		if err := hl.group.CompareRows(); err != nil {
@@ -140,6 +142,15 @@ func (hl *healer) allServersHealthy() bool {
 		}
 	}
 	return true
+}
+
+// stopIndexReaders disconnects the store's readers of DS CHANGES, or lets them connect again.
+func (hl *healer) stopIndexReaders(stopped bool) {
+	for _, client := range hl.w.Indexers {
+		ir := client.(*indexReader)
+		ir.stopped = stopped
+		ir.disconnect()
+	}
 }
 
 // dropRecords silently removes each key from one replica, and starts a sweep that must repair it.

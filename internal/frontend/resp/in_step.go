@@ -130,7 +130,9 @@ func (s *builtinScript) RefuseWrites() bool { return !s.row.Is(spec.Write) }
 
 func (s *builtinScript) Cost() int64 { return 0 }
 
-func (s *builtinScript) DeclaresKeys() bool { return false }
+// DeclaresKeys holds for DS SEAL, which uses no key. Otherwise the indexer's transaction would be an open one, which
+// stalls the pipelines that wait for its keys.
+func (s *builtinScript) DeclaresKeys() bool { return s.row.Name == "ds|seal" }
 
 func (s *builtinScript) Kind() command.ScriptKind { return command.Builtin }
 

@@ -51,5 +51,5 @@ func (sealScript) Run(store command.Store) (reply command.Reply, abort string) {
 
 func (sealScript) RefuseWrites() bool       { return true }
 func (sealScript) Cost() int64              { return 0 }
-func (sealScript) DeclaresKeys() bool       { return false }
+func (sealScript) DeclaresKeys() bool       { return true }
 func (sealScript) Kind() command.ScriptKind { return command.Builtin }

@@ -51,7 +51,7 @@ func (r *request) refreshRows(name string) {
 	if v, err := r.openView(name, errUnknownIndex); err == nil {
 		v.close()
 	}
-	r.resetPatience()
+	r.resetTimeouts()
 }
 
 func (d *deletion) run() error {
@@ -91,7 +91,7 @@ func (d *deletion) deleteKeys(all []string) error {
 			return err
 		}
 		d.begun = true
-		d.resetPatience()
+		d.resetTimeouts()
 	}
 	return nil
 }

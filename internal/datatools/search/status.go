@@ -14,7 +14,7 @@ import (
 
 const (
 	// After slowIntake without a cut, the status says that the store does not respond.
-	slowIntake = 2 * patience
+	slowIntake = 2 * obstacleTimeout
 	// stuckIntake exceeds the timeouts of all calls for one cut. After it, the reports end, so the router restarts
 	// the process.
 	stuckIntake = 10 * storeTimeout

@@ -14,8 +14,9 @@ import (
 const (
 	// waitTick is the unit in which a request counts its waiting. A stall of this process counts as one tick.
 	waitTick = 100 * time.Millisecond
-	// patience is how long a request waits for an incomplete index or a failing store. It outlasts a hiccup of 3 s.
-	patience = 5 * time.Second
+	// obstacleTimeout is how long a request waits for an incomplete index or a failing store. It exceeds the pause
+	// or disk stall of 3 s that must cause no error.
+	obstacleTimeout = 5 * time.Second
 	// maxWait limits the waiting for any cause. It outlasts another request's query.
 	maxWait = maxQueryTime + 10*time.Second
 )
@@ -204,7 +205,7 @@ func (r *request) countTick(obstacle error) error {
 		r.obstructed += waitTick
 	}
 	switch {
-	case obstacle != nil && r.obstructed >= patience:
+	case obstacle != nil && r.obstructed >= obstacleTimeout:
 		return obstacle
 	case r.waited >= maxWait:
 		return errOverloaded
@@ -212,8 +213,8 @@ func (r *request) countTick(obstacle error) error {
 	return nil
 }
 
-// resetPatience lets a request that has made progress wait anew.
-func (r *request) resetPatience() {
+// resetTimeouts lets a request that has made progress wait anew.
+func (r *request) resetTimeouts() {
 	r.waited = 0
 	r.obstructed = 0
 }

@@ -26,8 +26,9 @@ type Hit struct {
 // Memory returns the bytes that a hit holds outside of its struct.
 func (h *Hit) Memory() int { return len(h.Key) + len(h.sortKey) + sliceBytes(h.distances) }
 
-// Search evaluates a query as of now, in Unix milliseconds. It calls stop after about every 100 µs of work, and reserve
-// with its total memory whenever that has grown, unless it is small. It returns their first error. Both may be nil.
+// Search evaluates a query as of now, in Unix milliseconds. It calls stop after about every 100 µs of work. It
+// calls reserve with its total memory whenever that has grown, unless it is small. It returns their first error.
+// Both may be nil.
 func (x *Index) Search(q *Query, now int64, stop func() error, reserve func(bytes int64) error) (*Result, error) {
 	if q.definition.fingerprint != x.definition.fingerprint {
 		return nil, errorf("ERR the query was parsed for another definition of the index")

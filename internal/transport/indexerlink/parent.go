@@ -19,7 +19,7 @@ var ErrClosed = errors.New("the indexer has ended")
 // Parent is the router's end of the link.
 type Parent struct {
 	frames   *framer
-	outgoing chan frame // Serve writes them, so that nobody else blocks on an indexer that does not read
+	outgoing chan frame // written by Serve, so that Ask does not block on an indexer that does not read
 	closed   chan struct{}
 	mu       struct {
 		sync.Mutex

@@ -70,7 +70,8 @@ func TestDocumentLogEqualsModel(t *testing.T) {
 	}
 }
 
-// newLoggingWork returns a function that logs one write of 1 kB for three indexers, and takes a cut after every hundred.
+// newLoggingWork returns a function that logs one write of 1 kB for three indexers, and takes a cut after every
+// hundred writes.
 func newLoggingWork() (write func()) {
 	work := &Work{Base: &step.Base{Config: step.Config{TxnBytes: 512 << 20}}}
 	for range 3 {

@@ -12,6 +12,7 @@ releases=(
 	0.3.0:69527199e72b54188370612d032411c74dad9385
 	0.4.0:ebc001dc6bc0fdb8578df786ffdd0b2c3050d71b
 	0.5.0:d8ca8c2ff3c0d66d79baec44b5f096c735bb6fc7
+	0.6.0:2aef6d302eb44b5be09604a65e44fbda8076cfbb
 )
 apidiff=golang.org/x/exp/cmd/apidiff@v0.0.0-20261211212107-2c960c75c82f
 module=github.com/distributedstorage/ds
@@ -93,6 +94,7 @@ check_stories() {
 	for name in commandChecker expectReply wantPrefix; do
 		grep -rq "^func $name(" "$programs" || grep -rlw "$name" "$programs" | xargs -r rm
 	done
+	grep -rq '^func unpack(' "$programs" || grep -rlF 'unpack(t,' "$programs" | xargs -r rm # Lua has that name too
 	cp go.mod go.sum "$programs"
 	(
 		cd "$programs" && go mod edit -module programs && go work init . "$OLDPWD" &&

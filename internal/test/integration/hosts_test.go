@@ -169,10 +169,19 @@ func TestLastReleaseOnOneHostMovesNothing(t *testing.T) {
 	s.expectOneHost()
 }
 
+// releaseWithoutHosts returns the binaries of the last release. It skips the test if they report their hosts.
+func releaseWithoutHosts(t *testing.T) testbed.Binaries {
+	t.Helper()
+	if knowsLevelSites(t) {
+		t.Skip("that release reports hosts")
+	}
+	return binariesOf(lastRelease(t))
+}
+
 // Two servers share a host. Replicas move once the last server is upgraded. The last release then opens the journal,
 // which has the servers' hosts.
 func TestLastReleaseOnTwoHostsMovesAfterTheUpgrade(t *testing.T) {
-	old := binariesOf(lastRelease(t))
+	old := releaseWithoutHosts(t)
 	if !knowsGroups(t) {
 		t.Skip("that release cannot open a store that was rebalanced")
 	}
@@ -195,7 +204,7 @@ func TestLastReleaseOnTwoHostsMovesAfterTheUpgrade(t *testing.T) {
 
 // A router of the last release reports no host, so it shares none.
 func TestLastReleaseRouterHasNoHost(t *testing.T) {
-	old := binariesOf(lastRelease(t))
+	old := releaseWithoutHosts(t)
 	if !knowsGroups(t) {
 		t.Skip("that release has one router")
 	}

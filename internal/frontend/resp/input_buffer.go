@@ -35,20 +35,28 @@ func (b *inputBuffer) replace(data []byte) {
 // append adds data after the unparsed bytes. argumentEnd is the end of the argument being received,
 // relative to start, or 0.
 //
-// The buffer doubles, but not beyond the end of that argument. So memory grows with the bytes
-// received, not with the length that the client announced, and the whole argument fits exactly.
+// The buffer doubles, but only to just beyond the end of that argument. So memory grows with the bytes
+// received, not with the length that the client announced.
 func (b *inputBuffer) append(data []byte, argumentEnd int) {
 	b.compact()
 	if need := len(b.buf) + len(data); need > cap(b.buf) {
 		capacity := 2 * need
-		if argumentEnd > 0 && b.start+argumentEnd >= need {
-			capacity = wire.ChooseCapacity(need, b.start+argumentEnd, 2)
+		if end := b.start + addTrailingRoom(argumentEnd); argumentEnd > 0 && end >= need {
+			capacity = wire.ChooseCapacity(need, end, 2)
 		}
 		bigger := make([]byte, len(b.buf), max(need, capacity))
 		copy(bigger, b.buf)
 		b.buf = bigger
 	}
 	b.buf = append(b.buf, data...)
+}
+
+// The read that completes an argument often has more, such as an option or EXEC. A long argument gets room for that,
+// up to the length of a read, or the last bytes would double its buffer.
+const trailingShare, maxTrailingBytes = 64, 64 << 10
+
+func addTrailingRoom(argumentEnd int) int {
+	return argumentEnd + min(argumentEnd/trailingShare, maxTrailingBytes)
 }
 
 // compact moves the unparsed bytes to the front of the buffer if they fit in the space before them.

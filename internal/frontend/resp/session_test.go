@@ -3,6 +3,7 @@ package resp
 import (
 	"fmt"
 	"math/rand"
+	"slices"
 	"strings"
 	"testing"
 
@@ -10,6 +11,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/test/allocs"
 )
 
 // randomCommands returns n random commands. A session must reply to them identically however the input is
@@ -320,6 +322,24 @@ func TestPartialCommandsDoNotGrowTheBuffer(t *testing.T) {
 		if peak > 8<<10 {
 			t.Fatalf("%d bytes are held", peak)
 		}
+	}
+}
+
+// The read that completes a long value must not double its buffer, and the core need not copy a queued value again.
+func TestLongValueInATransactionIsBufferedOnce(t *testing.T) {
+	const valueBytes, readBytes = 1 << 20, 50_000
+	r := newRig(nil)
+	r.call("MULTI")
+	input := slices.Concat(encodeCommand("SET", "key", strings.Repeat("v", valueBytes), "EX", "60"), encodeCommand("EXEC"))
+	var batch []step.Input
+	allocated := allocs.Of(func() {
+		for data := range slices.Chunk(input, readBytes) {
+			batch = r.s.Feed(data, batch)
+		}
+	})
+	// The growing buffer takes twice the value, and the queue has a copy.
+	if allocated > 7*valueBytes/2 || len(batch) != 1 || !batch[0].Shared {
+		t.Errorf("%d bytes are allocated for %d requests", allocated, len(batch))
 	}
 }
 

@@ -233,6 +233,7 @@ func (h *transactionHandler) exec(c *call) {
 	c.reserveAtomic(nil, m.commands)
 	in := c.requests.add(0, step.OpExec, nil)
 	in.Statements, in.Watched = parts, m.watching
+	in.Shared = true // the queued commands have their own copies of the values
 	c.countKeys(parts)
 	if c.takesTurn {
 		in.Op = step.OpTurn

@@ -324,5 +324,6 @@ func (s *session) sendAppend(out *stream, msg *pb.Message) error {
 		return err
 	}
 	msg.Entries = entries
-	return out.write(messageFrame(kindMessage, msg), true)
+	out.queueMessage(msg)
+	return out.flush()
 }

@@ -76,10 +76,21 @@ func (s *stream) isFull() bool { return s.out.Pending() >= streamBufferBytes }
 
 // write queues a frame, and waits while the outbox is full.
 func (s *stream) write(f frame, flush bool) error {
-	if s.queueFrame(f); flush || s.isFull() {
-		s.out.Flush()
-		s.out.WaitBelow(streamBufferBytes, math.MaxInt64)
+	s.queueFrame(f)
+	if flush || s.isFull() {
+		return s.flush()
 	}
+	return s.checkOpen()
+}
+
+// flush sends the queued frames, and waits while the outbox is full.
+func (s *stream) flush() error {
+	s.out.Flush()
+	s.out.WaitBelow(streamBufferBytes, math.MaxInt64)
+	return s.checkOpen()
+}
+
+func (s *stream) checkOpen() error {
 	select {
 	case <-s.out.Done():
 		return net.ErrClosed

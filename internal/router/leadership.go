@@ -10,6 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/ops/health"
 	"github.com/distributedstorage/ds/internal/router/journal"
+	"github.com/distributedstorage/ds/internal/router/raftcore"
 )
 
 // Leadership connects a Router to its raft group for one term as leader. The Router serves from Start to
@@ -19,7 +20,7 @@ type Leadership struct {
 	Epoch   uint64
 	Journal *journal.Journal // already open; the Router does not close it
 	// Commit appends a step to the raft log: see journal.StartReplicated.
-	Commit func(step []byte) error
+	Commit func(step raftcore.Proposal) error
 	// ConfirmLeadership starts a ReadIndex round: see respserver.Config.
 	ConfirmLeadership func(yes func())
 	// Routers describes the group, and TransferLeadership hands over to another router: see

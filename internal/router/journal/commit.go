@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	routers "github.com/distributedstorage/ds/internal/router/raftcore"
 )
 
 // reportBytes is the size of row values at which a report is delivered.
@@ -116,27 +117,38 @@ func (j *Journal) commit(t *group) error {
 	return nil
 }
 
-// applySegment writes a segment. It frees Pebble's copy of large values immediately, before the next copy
-// is made.
+// applySegment writes a segment.
 func (j *Journal) applySegment(s *segment, durability *pebble.WriteOptions) error {
-	if s.large != nil {
-		batch := s.large.toBatch(j.db)
-		s.large = nil
-		if err := j.writeBatch(batch, durability); err != nil {
-			return err
-		}
-		return batch.Close()
-	}
-	if s.batch.Empty() {
+	switch {
+	case !s.hasWrites():
 		return nil
+	case j.propose != nil:
+		return j.propose(s.takeProposal())
+	case s.large == nil:
+		return j.writeBatch(s.batch, durability)
 	}
-	return j.writeBatch(s.batch, durability)
+	batch, err := s.large.toBatch(j.db)
+	s.large = nil
+	if err != nil {
+		return err
+	}
+	if err := j.writeBatch(batch, durability); err != nil {
+		return err
+	}
+	return batch.Close() // before the next segment makes its copy
+}
+
+// takeProposal returns the segment's writes as a step for the raft log. Only that refers to its large values.
+func (s *segment) takeProposal() routers.Proposal {
+	large := s.large
+	if large == nil {
+		return routers.SplitStep(s.batch.Repr(), routers.MaxChunkBytes)
+	}
+	s.large = nil
+	return routers.NewProposal(large.estimateSize(), routers.MaxChunkBytes, large.encode)
 }
 
 func (j *Journal) writeBatch(batch *pebble.Batch, durability *pebble.WriteOptions) error {
-	if j.propose != nil {
-		return j.propose(batch.Repr())
-	}
 	if err := j.coverBatch(int64(batch.Len())); err != nil {
 		return err
 	}

@@ -7,7 +7,7 @@
 //
 // # Commits of three routers
 //
-// A commit is one step in the log (pending_rows.go). Each router keeps the step's hints in memory, where their
-// deletion cancels them. The others reach Pebble with the applied position, before a read, a snapshot or
+// A commit is one step in the log (pending_rows.go). Each router keeps the step's hints and times in memory, where a
+// deletion cancels a hint. The others reach Pebble with the applied position, before a read, a snapshot or
 // the removal of their entries. After a crash, raft applies the rest again.
 package journal

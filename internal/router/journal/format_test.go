@@ -49,7 +49,7 @@ func TestFollowerRaisesFormatWithLevel(t *testing.T) {
 		batch := j.db.NewBatch()
 		defer batch.Close()
 		_ = batch.Set(append([]byte{corePrefix}, key...), value, nil)
-		require.NoError(t, j.Write(&routers.Write{Applied: []routers.Applied{{Step: routers.SplitStep(batch.Repr(), 3)}}}))
+		require.NoError(t, j.Write(&routers.Write{Applied: []routers.Applied{{Step: routers.SplitStep(batch.Repr(), 3).Collect()}}}))
 	}
 	apply([]byte("value"), rows.LevelKey(kv.NewestLevel))
 	wantFormat(t, fs, groupFormat)

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/batchrepr"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -32,14 +31,6 @@ type segment struct {
 	keys  []byte // keys of the reads, with corePrefix
 	snap  *pebble.Snapshot
 	large *largeStep // replaces batch until the committer writes it
-}
-
-// largeStep holds the operations of a step with large values or very many rows. They are copied into a batch
-// only at commit time, so that Enqueue does not block on the copy. That batch is allocated at its final size,
-// because a growing batch doubles.
-type largeStep struct {
-	ops   []step.JournalOp
-	bytes []byte
 }
 
 type read struct {
@@ -96,24 +87,6 @@ func (t *group) forLarge(db *pebble.DB) *segment {
 // hasWrites reports whether the segment has anything to commit.
 func (s *segment) hasWrites() bool { return s.large != nil || !s.batch.Empty() }
 
-// opOverhead is an upper bound on the bytes that Pebble adds to an operation's key and value.
-const opOverhead = 32
-
-// toBatch copies the step into a new batch.
-func (l *largeStep) toBatch(db *pebble.DB) *pebble.Batch {
-	size := len(l.bytes) + opOverhead
-	for i := range l.ops {
-		size += len(l.ops[i].Shared) + opOverhead
-	}
-	batch := db.NewBatch()
-	// NewBatchWithSize would round up to a power of two. An empty batch is always valid.
-	_ = batch.SetRepr(make([]byte, batchrepr.HeaderLen, size))
-	for i := range l.ops {
-		appendOp(batch, &l.ops[i], l.bytes)
-	}
-	return batch
-}
-
 // forWrites returns a segment for the next write. It has no reads, since earlier reads must not see that
 // write.
 func (t *group) forWrites(db *pebble.DB) *segment {
@@ -136,9 +109,6 @@ func appendOp(batch *pebble.Batch, op *step.JournalOp, rows []byte) {
 	key := rows[op.Key.From:op.Key.To]
 	end := rows[op.End.From:op.End.To]
 	value := rows[op.Value.From:op.Value.To]
-	if op.Shared != nil {
-		value = op.Shared
-	}
 	var d *pebble.DeferredBatchOp
 	switch {
 	case len(end) > 0:

@@ -35,7 +35,7 @@ type Journal struct {
 	logEnd     uint64                               // nor at or after this one; only Write changes the two
 	sync       *pebble.WriteOptions
 	report     func(*Report)
-	propose    func(step []byte) error       // see StartReplicated; nil for a single router
+	propose    func(routers.Proposal) error  // see StartReplicated; nil for a single router
 	signal     chan struct{}                 // wakes the committer; capacity 1
 	done       chan struct{}                 // closed when the committer exits
 	failed     chan struct{}                 // closed when mu.failure is set

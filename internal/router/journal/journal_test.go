@@ -13,6 +13,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv/placement"
+	routers "github.com/distributedstorage/ds/internal/router/raftcore"
 	"github.com/distributedstorage/ds/internal/sys/diskformat"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
@@ -190,7 +191,7 @@ func TestStepDuringACommitWaitsForTheNext(t *testing.T) {
 		s.send(j)
 	}
 	sendSecond, synced := sync.OnceFunc(func() { send(2) }), make(chan uint64, 2)
-	j.StartReplicated(func([]byte) error { sendSecond(); return nil }, func(r *Report) { synced <- r.Synced })
+	j.StartReplicated(func(routers.Proposal) error { sendSecond(); return nil }, func(r *Report) { synced <- r.Synced })
 	send(1)
 	require.Equal(t, <-synced, 1)
 	require.Equal(t, <-synced, 2)

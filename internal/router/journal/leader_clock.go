@@ -27,8 +27,13 @@ func (j *Journal) observeBatchTimes(step *pebble.Batch) {
 	}
 }
 
+// isTimeRow reports whether a row has a timestamp.
+func isTimeRow(key []byte) bool {
+	return len(key) == 2 && key[0] == corePrefix && (key[1] == rows.MetaKey[0] || key[1] == rows.ExpiryTimeKey[0])
+}
+
 func (j *Journal) observeRowTime(key, value []byte) {
-	if len(key) != 2 || key[0] != corePrefix {
+	if !isTimeRow(key) {
 		return
 	}
 	t := rows.RowClock{}
@@ -65,6 +70,9 @@ func (j *Journal) readCoreRow(key []byte) (value []byte, found bool) {
 func (j *Journal) Wall() int64 {
 	var wall atomic.Int64
 	if j.runUntilFailure(func() error {
+		if err := j.flushPending(); err != nil {
+			return err
+		}
 		if t := j.times.Load(); t != nil {
 			wall.Store(t.Wall(time.Since(monoOrigin).Milliseconds(), j.readCoreRow))
 		}

@@ -8,13 +8,12 @@ import (
 	"unsafe"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/batchrepr"
 
 	"github.com/distributedstorage/ds/internal/coord/rows"
 	routers "github.com/distributedstorage/ds/internal/router/raftcore"
 )
 
-// pendingRows buffers the hints of a raft member's applied steps. A transaction's hints are deleted
+// pendingRows buffers the hints and times of a raft member's applied steps. A transaction's hints are deleted
 // milliseconds after their commit, so most reach the disk only as part of a log entry.
 //
 // Invariants:
@@ -31,97 +30,97 @@ type pendingRows struct {
 
 // unflushed is the effect of the steps since the last flush.
 type unflushed struct {
-	rows        map[string]pendingRow
-	bytes       int // size of the steps, without the data of joined ones; 0 if there are no steps
-	joinedBytes int // size of the joined steps
-	pinnedBytes int // the part of joinedBytes that rows point into
+	rows       map[string]pendingRow
+	bytes      int // size of the steps, without the data of split ones; 0 if there are no steps
+	splitBytes int // size of the steps that have several chunks
+	rowBytes   int // size of the keys and values in rows
 }
 
-// pendingRow is the latest change of a row. Its key and value point into a log entry, which is immutable, or
-// into a joined step.
+// pendingRow is the latest change of a row. Its key and value point into log entries, which are immutable.
 type pendingRow struct {
-	value  []byte // nil deletes the row
-	joined *joinedStep
+	value   routers.Span
+	deletes bool
 }
-
-// joinedStep is the copy of a step of several chunks. Its memory is free once no row points into it.
-type joinedStep struct{ bytes, rows int }
 
 // setRow replaces the change of a row.
 func (u *unflushed) setRow(name string, row pendingRow) {
-	u.addPins(u.rows[name].joined, -1)
-	u.addPins(row.joined, +1)
+	u.uncountRow(name)
+	u.rowBytes += len(name) + row.value.Len()
 	u.rows[name] = row
 }
 
 // dropRow forgets the change of a row.
 func (u *unflushed) dropRow(name string) {
-	u.addPins(u.rows[name].joined, -1)
+	u.uncountRow(name)
 	delete(u.rows, name)
 }
 
-// addPins changes the number of rows that point into s, which may be nil.
-func (u *unflushed) addPins(s *joinedStep, rows int) {
-	if s == nil {
-		return
-	}
-	if s.rows == 0 {
-		u.pinnedBytes += s.bytes
-	}
-	if s.rows += rows; s.rows == 0 {
-		u.pinnedBytes -= s.bytes
+func (u *unflushed) uncountRow(name string) {
+	if row, found := u.rows[name]; found {
+		u.rowBytes -= len(name) + row.value.Len()
 	}
 }
 
-// needsFlush reports whether the steps take too much memory, now or when a restart loads them from the log.
+// hasValue reports whether the latest change of a row sets it.
+func (u *unflushed) hasValue(name string) bool {
+	row, found := u.rows[name]
+	return found && !row.deletes
+}
+
+const (
+	// pendingOverhead is about the memory of one row in the map, or of one log entry beside its data.
+	pendingOverhead = 96
+	// A flush is cheap if it writes at most 1/cheapFlushShare of unflushed.splitBytes.
+	cheapFlushShare = 16
+)
+
+// needsFlush reports whether the steps take too much memory, now or when a restart loads them from the log. After large
+// steps, it also takes a moment at which their values are deleted, so that no limit or log compaction makes Pebble
+// store them.
 func (u *unflushed) needsFlush(memTable int) bool {
-	return u.bytes+len(u.rows)*pendingOverhead >= memTable/2 || u.pinnedBytes > memTable ||
-		u.joinedBytes > maxReplayedTables*memTable
+	isFull := u.bytes+len(u.rows)*pendingOverhead >= memTable/2 || u.splitBytes > memTable
+	isCheapNow := u.splitBytes >= memTable/cheapFlushShare && u.rowBytes <= u.splitBytes/cheapFlushShare
+	return isFull || isCheapNow
 }
 
-// pendingOverhead is about the memory of one row in the map, or of one log entry beside its data.
-const pendingOverhead = 96
-
-// maxReplayedTables limits the joined steps that a restart applies again, in memtables.
-const maxReplayedTables = 4
-
-// isDeferrable reports whether a valid step changes only single hints, group rows and the servers' apply sequences.
-func isDeferrable(step []byte) bool {
-	for r := batchrepr.Read(step); len(r) > 0; {
-		kind, key, _, ok, _ := r.Next()
-		if !ok || kind != pebble.InternalKeyKindSet && kind != pebble.InternalKeyKindDelete {
-			return false
-		}
-		if !isHint(key) && !isGroupRow(key) && !bytes.HasPrefix(key, []byte{corePrefix, rows.AppliedRows}) {
+// isDeferrable reports whether a step is valid, fits into a memtable, and changes only single rows that may be pending.
+func (j *Journal) isDeferrable(step routers.Chunks) bool {
+	records := skipHeader(step)
+	if records.Len() == 0 || records.Len() > int(j.memTable) {
+		return false
+	}
+	for records.Len() > 0 {
+		change, ok := cutRowChange(&records)
+		if !ok || !mayBePending(change.key) {
 			return false
 		}
 	}
-	return len(step) > batchrepr.HeaderLen
+	return true
 }
 
-// deferStepLocked applies a deferrable step, which has the bytes of a.Step, to the pending rows.
-func (j *Journal) deferStepLocked(a *routers.Applied, step []byte) error {
+// mayBePending reports whether a row is one of those that change under any load: a hint, a group row, a server's apply
+// sequence or the time.
+func mayBePending(key []byte) bool {
+	isApplySequence := bytes.HasPrefix(key, []byte{corePrefix, rows.AppliedRows})
+	return isHint(key) || isGroupRow(key) || isApplySequence || isTimeRow(key)
+}
+
+// deferStepLocked applies a deferrable step to the pending rows.
+func (j *Journal) deferStepLocked(a *routers.Applied) error {
 	p := &j.pending
 	if p.rows == nil {
 		p.rows = map[string]pendingRow{}
 	}
-	var joined *joinedStep
 	if len(a.Step) > 1 {
-		joined = &joinedStep{bytes: len(step)}
-		p.joinedBytes += len(step)
+		p.splitBytes += a.Step.Size()
 	} else {
-		p.bytes += len(step)
+		p.bytes += a.Step.Size()
 	}
-	for r := batchrepr.Read(step); len(r) > 0; {
-		kind, key, value, _, _ := r.Next()
-		name := unsafe.String(&key[0], len(key))
-		switch {
-		case kind == pebble.InternalKeyKindSet:
-			p.setRow(name, pendingRow{value, joined}) // not nil, even if it is empty
-		case !p.stored.mayContain(key), p.rows[name].value != nil && !p.stored.recheckKey(j.db, key):
-			p.dropRow(name)
-		default:
-			p.setRow(name, pendingRow{nil, joined})
+	for records := skipHeader(a.Step); records.Len() > 0; {
+		change, _ := cutRowChange(&records)
+		j.deferChangeLocked(&change)
+		if a.Live && isTimeRow(change.key) {
+			j.observeRowTime(change.key, change.value.Bytes())
 		}
 	}
 	p.at, p.bytes = a.At, p.bytes+pendingOverhead
@@ -129,6 +128,27 @@ func (j *Journal) deferStepLocked(a *routers.Applied, step []byte) error {
 		return nil
 	}
 	return j.flushPendingLocked()
+}
+
+// deferChangeLocked records a change. The deletion of a row that Pebble lacks only cancels its pending change.
+func (j *Journal) deferChangeLocked(c *rowChange) {
+	p := &j.pending
+	name := unsafe.String(&c.key[0], len(c.key))
+	switch {
+	case !c.deletes:
+		p.setRow(name, c.pendingRow)
+	case !p.stored.mayContain(c.key), p.hasValue(name) && !p.stored.recheckKey(j.db, c.key):
+		p.dropRow(name)
+	default:
+		p.setRow(name, c.pendingRow)
+	}
+}
+
+// StoredIndex returns an index of the raft log up to which Pebble has the rows of all entries.
+func (j *Journal) StoredIndex() uint64 {
+	j.pending.Lock()
+	defer j.pending.Unlock()
+	return j.pending.storedIndex
 }
 
 // flushPending writes the pending rows and their position to Pebble, atomically and without a sync.
@@ -149,14 +169,17 @@ func (j *Journal) flushPendingLocked() error {
 	if p.bytes == 0 {
 		return nil
 	}
-	batch := j.db.NewBatchWithSize(p.pinnedBytes + p.bytes)
+	batch := j.db.NewBatchWithSize(p.rowBytes + len(p.rows)*pendingOverhead + positionRowBytes)
 	defer batch.Close()
 	for key, row := range p.rows {
-		if row.value == nil {
+		if row.deletes {
 			_ = batch.Delete([]byte(key), nil) // fails only for indexed batches
-		} else {
-			_ = batch.Set([]byte(key), row.value, nil)
+			continue
 		}
+		op := batch.SetDeferred(len(key), row.value.Len())
+		copy(op.Key, key)
+		row.value.CopyTo(op.Value)
+		_ = op.Finish()
 	}
 	p.unflushed = unflushed{}
 	return j.storeRowsLocked(batch, &p.at)

@@ -26,12 +26,14 @@ type hintRun struct {
 	index uint64
 	batch pebble.Batch
 	rows  map[string]string
+
+	chunkBytes int
 }
 
 func newHintRun(t *testing.T, fs vfs.FS) *hintRun {
 	j := openWith(t, Options{FS: fs, Group: true, MemTable: minMemTable})
 	t.Cleanup(func() { closeNow(t, j) })
-	return &hintRun{t: t, j: j, rows: map[string]string{}}
+	return &hintRun{t: t, j: j, rows: map[string]string{}, chunkBytes: routers.MaxChunkBytes}
 }
 
 // makeHintKey spreads numbers over both kinds of rows and two partitions.
@@ -54,12 +56,12 @@ func (r *hintRun) deleteRow(key string) {
 }
 
 func (r *hintRun) commitBatch(cut uint64) {
-	require.NoError(r.t, r.commitStep(r.batch.Repr(), cut))
+	require.NoError(r.t, r.commitStep(routers.SplitStep(r.batch.Repr(), r.chunkBytes), cut))
 	r.batch.Reset()
 }
 
-func (r *hintRun) commitStep(step []byte, cut uint64) error {
-	chunks := routers.SplitStep(step, routers.MaxChunkBytes)
+func (r *hintRun) commitStep(step routers.Proposal, cut uint64) error {
+	chunks := step.Collect()
 	var entries []*pb.Entry
 	for _, chunk := range chunks {
 		r.index++
@@ -99,6 +101,8 @@ func (r *hintRun) changeRandomRows(random *rand.Rand) {
 			require.NoError(r.t, r.batch.DeleteRange(prefixKey(key), prefixKey(end), nil))
 		case n == 1:
 			r.setRow("flag", fmt.Sprint(r.index))
+		case n == 2:
+			r.setRow(string(rows.MetaKey), fmt.Sprint(r.index))
 		case n < 25:
 			r.deleteRow(key)
 		default:
@@ -147,7 +151,7 @@ func TestPendingRowsSurviveACrashAnywhere(t *testing.T) {
 		checkRows(t, j, after[s.At.Index])
 		steps := s.UnappliedSteps()
 		for _, step := range steps {
-			require.NoError(t, j.applyStep(&routers.Applied{Step: routers.SplitStep(step, routers.MaxChunkBytes)}))
+			require.NoError(t, j.applyStep(&routers.Applied{Step: routers.SplitStep(step, routers.MaxChunkBytes).Collect()}))
 		}
 		checkRows(t, j, after[max(synced, int(s.At.Index)+len(steps))])
 		longest = max(longest, len(steps))
@@ -172,7 +176,7 @@ func TestPendingRowsMatchTheModel(t *testing.T) {
 
 func TestReadSeesPendingRows(t *testing.T) {
 	r, found := newHintRun(t, vfs.NewMem()), make(chan bool)
-	propose := func(step []byte) error { return r.commitStep(step, 0) }
+	propose := func(step routers.Proposal) error { return r.commitStep(step, 0) }
 	r.j.StartReplicated(propose, func(report *Report) { found <- report.Rows[0].Found })
 	var s script
 	s.set(1, makeHintKey(1), "value")
@@ -229,7 +233,7 @@ func TestPendingRowsOfSplitSteps(t *testing.T) {
 	_, err := r.j.Join(0, 1)
 	require.NoError(t, err)
 	countStepsUntilFlush := func(write func(n int)) (n int) {
-		for before := r.j.pending.storedIndex; r.j.pending.storedIndex == before && n < 100; n++ {
+		for before := r.j.StoredIndex(); r.j.StoredIndex() == before && n < 100; n++ {
 			write(n)
 			r.commitBatch(0)
 		}
@@ -239,14 +243,50 @@ func TestPendingRowsOfSplitSteps(t *testing.T) {
 	replace := func(n int) {
 		r.deleteRow(makeHintKey(n))
 		r.setRow(makeHintKey(n+1), value)
+		r.setRow(string(rows.MetaKey), "time")
 	}
-	require.Equal(t, countStepsUntilFlush(replace), maxReplayedTables*stepsPerTable+1)
-	// A small row keeps its whole step in memory.
-	leaveSmallRow := func(n int) {
-		r.setRow(makeHintKey(0), value)
-		r.setRow(makeHintKey(n+1), "small")
+	require.Equal(t, countStepsUntilFlush(replace), stepsPerTable+1)
+	replaceLongKey := func(n int) {
+		r.deleteRow(makeHintKey(n) + value[:len(value)/2])
+		r.setRow(makeHintKey(n+1)+value[:len(value)/2], "")
 	}
-	require.Equal(t, countStepsUntilFlush(leaveSmallRow), stepsPerTable+1)
+	require.Equal(t, countStepsUntilFlush(replaceLongKey), stepsPerTable+1)
+}
+
+// Once the values of a large step are deleted, the position is stored. So the log can be cut up to there without
+// storing the values of the next step.
+func TestLargeValuesStayOutOfPebbleAcrossCuts(t *testing.T) {
+	r, value := newHintRun(t, vfs.NewMem()), strings.Repeat("v", minMemTable/2)
+	require.Success(t)(r.j.Join(0, 1))
+	for n := range 20 {
+		r.setRow(makeHintKey(n), value)
+		r.commitBatch(0)
+		r.setRow(string(rows.ExpiryTimeKey), "time")
+		r.commitBatch(r.j.StoredIndex())
+		if _, isStored := r.j.readCoreRow([]byte(makeHintKey(n))); isStored {
+			t.Fatalf("Pebble has the value of step %d", n)
+		}
+		r.deleteRow(makeHintKey(n))
+		r.commitBatch(0)
+		require.Equal(t, r.j.StoredIndex(), r.index)
+	}
+	checkRows(t, r.j, r.rows)
+}
+
+// The next leader continues the clock from a time that is only in memory, with the offset in that row.
+func TestWallSeesPendingTime(t *testing.T) {
+	const expiry, offset = 1e12, 1e9
+	r := newHintRun(t, vfs.NewMem())
+	require.Success(t)(r.j.Join(0, 1))
+	meta := rows.Meta{ExpiryTime: expiry, WallOffset: offset}
+	r.setRow(string(rows.MetaKey), string(meta.Append(nil)))
+	step := routers.SplitStep(r.batch.Repr(), r.chunkBytes).Collect()
+	applied := routers.Applied{Step: step, At: routers.Position{Index: 1}, Live: true}
+	require.NoError(t, r.j.Write(&routers.Write{Applied: []routers.Applied{applied}}))
+	require.Equal(t, r.j.StoredIndex(), 0)
+	if wall := r.j.Wall(); wall < expiry+offset || wall > expiry+2*offset {
+		t.Errorf("the wall clock is %d, want about %d", wall, int64(expiry+offset))
+	}
 }
 
 // After a start, the deletion of a hint that Pebble never had needs neither a scan nor a tombstone.
@@ -328,5 +368,29 @@ func TestSplitStepsMatchTheModel(t *testing.T) {
 		if r.commitBatch(0); random.IntN(3) == 0 {
 			checkRows(t, r.j, r.rows)
 		}
+	}
+}
+
+// The chunks of a step may end within any key, length or value.
+func TestTinyChunksMatchTheModel(t *testing.T) {
+	r, random := newHintRun(t, vfs.NewMem()), rand.New(rand.NewPCG(7, 8))
+	require.Success(t)(r.j.Join(0, 1))
+	for range 1000 {
+		r.chunkBytes = 1 + random.IntN(20)
+		r.changeRandomRows(random)
+		r.setRow(makeHintKey(random.IntN(12)), strings.Repeat("v", random.IntN(300)))
+		if r.commitBatch(0); random.IntN(5) == 0 {
+			checkRows(t, r.j, r.rows)
+		}
+	}
+}
+
+// A step that ends within a record is not deferred, so Pebble reports it.
+func TestTruncatedStepIsNotDeferrable(t *testing.T) {
+	r := newHintRun(t, vfs.NewMem())
+	r.setRow(makeHintKey(1), strings.Repeat("v", 200))
+	step := r.batch.Repr()
+	for length := range len(step) + 1 {
+		require.Equal(t, r.j.isDeferrable(routers.SplitStep(step[:length], 7).Collect()), length == len(step))
 	}
 }

@@ -1,6 +1,10 @@
 package journal
 
-import "errors"
+import (
+	"errors"
+
+	routers "github.com/distributedstorage/ds/internal/router/raftcore"
+)
 
 // ErrLeadershipLost is returned for a proposal from a core whose router is no longer the leader.
 var ErrLeadershipLost = errors.New("the router is no longer the leader")
@@ -8,7 +12,7 @@ var ErrLeadershipLost = errors.New("the router is no longer the leader")
 // StartReplicated is Start for the leader of a raft group. The committer proposes each batch to the raft
 // log, from which every member applies it (see Write). log returns once the batch is applied to this
 // volume, or returns ErrLeadershipLost.
-func (j *Journal) StartReplicated(log func(step []byte) error, report func(*Report)) {
+func (j *Journal) StartReplicated(log func(step routers.Proposal) error, report func(*Report)) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.propose, j.report, j.mu.started = log, report, true

@@ -272,18 +272,13 @@ const positionRowBytes = 256
 func (j *Journal) applyStep(a *routers.Applied) error {
 	j.pending.Lock()
 	defer j.pending.Unlock()
-	step := a.Step.Single()
-	if isDeferrable(step) {
-		return j.deferStepLocked(a, step)
-	}
-	step = a.Step.Join(positionRowBytes)
-	if len(a.Step) > 1 && len(step) <= int(j.memTable) && isDeferrable(step) {
-		return j.deferStepLocked(a, step)
+	if j.isDeferrable(a.Step) {
+		return j.deferStepLocked(a)
 	}
 	if err := j.flushPendingLocked(); err != nil {
 		return err
 	}
-	return j.applyAndMarkLocked(a, step)
+	return j.applyAndMarkLocked(a, a.Step.Join(positionRowBytes))
 }
 
 func (j *Journal) storeStepLocked(a *routers.Applied, step []byte) error {

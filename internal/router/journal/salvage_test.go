@@ -2,6 +2,7 @@ package journal
 
 import (
 	"bytes"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -124,7 +125,9 @@ func writeGroupRows(t *testing.T) string {
 			core.EndMember(add("ended"), 0)
 			add("value")
 			core.EndStep()
-			err = (&largeStep{core.Effects.Journal, core.Effects.JournalBytes}).toBatch(j.db).Commit(pebble.Sync)
+			large := &largeStep{core.Effects.Journal, core.Effects.JournalBytes}
+			batch, failure := large.toBatch(j.db)
+			err = errors.Join(failure, batch.Commit(pebble.Sync))
 		}
 		return err
 	}))

@@ -1,6 +1,9 @@
 package raftcore
 
-import "encoding/binary"
+import (
+	"bytes"
+	"encoding/binary"
+)
 
 // A step is split into chunks, one per log entry. The first byte of an entry says whether it is the step's
 // last chunk.
@@ -14,18 +17,40 @@ const (
 // buffers for entries of this size, but would allocate several for each entry of a megabyte.
 const MaxChunkBytes = 128 << 10
 
-// Chunks is a step as the payloads of consecutive log entries. The driver splits and joins steps, because
-// the state machine would miss heartbeats while it copies a large one.
-type Chunks [][]byte
+// Proposal passes the chunks of a step to add, in order. It reuses their buffer, so add must copy each one.
+type Proposal func(add func(chunk []byte))
 
-// SplitStep copies a step into chunks, each with at most maxBytes bytes of it.
-func SplitStep(step []byte, maxBytes int) (c Chunks) {
-	for len(step) > maxBytes {
-		c = append(c, append([]byte{chunkMore}, step[:maxBytes]...))
-		step = step[maxBytes:]
+// NewProposal returns a step of at most size bytes, whose chunks each have at most maxBytes bytes of it. encode passes
+// the step to write, piece by piece.
+func NewProposal(size, maxBytes int, encode func(write func([]byte))) Proposal {
+	return func(add func([]byte)) {
+		chunk := append(make([]byte, 0, 1+min(size, maxBytes)), chunkMore)
+		encode(func(piece []byte) {
+			for len(chunk)+len(piece) > 1+maxBytes {
+				room := 1 + maxBytes - len(chunk)
+				add(append(chunk, piece[:room]...))
+				chunk, piece = chunk[:1], piece[room:]
+			}
+			chunk = append(chunk, piece...)
+		})
+		chunk[0] = chunkLast
+		add(chunk)
 	}
-	return append(c, append([]byte{chunkLast}, step...))
 }
+
+// SplitStep is NewProposal for a step in one piece.
+func SplitStep(step []byte, maxBytes int) Proposal {
+	return NewProposal(len(step), maxBytes, func(write func([]byte)) { write(step) })
+}
+
+// Collect returns copies of the chunks.
+func (p Proposal) Collect() (c Chunks) {
+	p(func(chunk []byte) { c = append(c, bytes.Clone(chunk)) })
+	return c
+}
+
+// Chunks is a step as the payloads of consecutive log entries.
+type Chunks [][]byte
 
 // Size returns the length of the step in bytes.
 func (c Chunks) Size() (n int) {
@@ -33,14 +58,6 @@ func (c Chunks) Size() (n int) {
 		n += len(chunk) - 1
 	}
 	return n
-}
-
-// Single returns a step of one chunk without copying it, and nil for any other step.
-func (c Chunks) Single() []byte {
-	if len(c) != 1 {
-		return nil
-	}
-	return c[0][1:]
 }
 
 // Join returns a copy of the step, with capacity for spare more bytes.

@@ -29,6 +29,7 @@ type disk struct {
 
 	seen      [Members]Incarnation // as of the last write that started
 	applied   uint64               // the rows' index, as of the last write that ended
+	stored    uint64               // the index up to which a cut makes the disk write no rows; see Write.Applied
 	freeBytes int64                // free space in bytes; see InFreeBytes
 	syncs     uint64               // number of completed syncs
 	latency   [5]int64             // of the last small syncs, in microseconds, newest first

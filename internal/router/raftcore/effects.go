@@ -68,7 +68,7 @@ const (
 	InPropose            // the core of Epoch proposes Step, number N; Effects.Synced acknowledges it
 	InReadIndex          // the core of Epoch requests ReadIndex round N, which replaces one in flight
 	InTransferLeadership // the core has ended: transfer leadership to From or, if that is this member, to any
-	InWritten            // Effects.Write is complete, and took N microseconds
+	InWritten            // Effects.Write is complete, and took N microseconds; the disk has the rows up to Stored
 	InStatus             // From reports its Status every StatusTicks; the servers in bit set N seek a leader there
 	InFreeBytes          // this member's disk has space for N more bytes of rows
 	InSnapshotSent       // N more bytes of the snapshot for From were sent
@@ -89,8 +89,9 @@ type Input struct {
 	Text    string
 	Message *pb.Message
 	Epoch   uint64
-	Step    Chunks
+	Step    Proposal
 	N       uint64
+	Stored  uint64 // an index
 }
 
 // Effects is the driver's work after a Step, in the order of the fields. None of it waits for the disk.

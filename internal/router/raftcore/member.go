@@ -110,6 +110,7 @@ func (m *Member) Step(inputs []Input, e *Effects) {
 	for i := range inputs {
 		switch in := &inputs[i]; {
 		case in.Kind == InWritten:
+			m.disk.stored = in.Stored
 			m.finishWrite(int64(in.N), e)
 		case in.Kind == InMessage && in.Message.GetType() == pb.MsgSnap:
 			m.receiveSnapshot(in, e)
@@ -249,9 +250,9 @@ func (m *Member) propose(in *Input) {
 		return
 	}
 	m.pendingSteps = append(m.pendingSteps, in.N)
-	for _, chunk := range in.Step {
-		_ = m.node.Propose(chunk) // fails only if leadership is lost, which ends the core in this Step
-	}
+	in.Step(func(chunk []byte) {
+		_ = m.node.Propose(chunk) // copies it; fails only if leadership is lost, which ends the core in this Step
+	})
 }
 
 // handleReady turns raft's output into effects and queued writes. staged identifies the snapshot that raft

@@ -142,14 +142,14 @@ func (m *Member) logLimit() int {
 // dropCommonLog discards the entries that all members have applied, and returns like compactLog. Pebble then
 // drops most entries from its memtable, instead of writing them a second time.
 //
-// A log with a large step waits for its limit instead. Its entries soon leave the memtable anyway, and each cut makes
-// the journal store the values that it would otherwise delete in memory.
+// A log with a large step is cut only where the disk has stored the rows. A later cut would make it store the values
+// that it is about to delete in memory.
 func (m *Member) dropCommonLog() (cut uint64) {
-	if m.lastLarge > m.log.base {
-		return 0
-	}
 	a, b := m.others()
 	cut = min(m.disk.applied, m.peers[a].status.Applied, m.peers[b].status.Applied)
+	if m.lastLarge > m.log.base {
+		cut = min(cut, m.disk.stored)
+	}
 	if cut <= m.log.base || m.log.bytesAfter(0)-m.log.bytesAfter(cut) < m.cfg.LogBytes/commonLogShare {
 		return 0
 	}

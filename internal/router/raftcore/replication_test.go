@@ -54,7 +54,7 @@ func TestLogIsRetainedOnlyWhileAMemberNeedsIt(t *testing.T) {
 	}
 }
 
-func TestLogOfLargeStepsIsCutOnlyAtItsLimit(t *testing.T) {
+func TestLogOfUnstoredLargeStepsIsCutOnlyAtItsLimit(t *testing.T) {
 	w := newGroup(t)
 	lead, step := w.leader(), strings.Repeat("x", w.cfg.LogBytes/3)
 	countEntriesAfter := func(step string) int {
@@ -65,5 +65,19 @@ func TestLogOfLargeStepsIsCutOnlyAtItsLimit(t *testing.T) {
 	one, two := countEntriesAfter(step), countEntriesAfter(step)
 	if three := countEntriesAfter(step); two <= one || three >= two {
 		t.Errorf("the log has %d, %d and %d entries after steps of a third of its limit", one, two, three)
+	}
+}
+
+func TestLogOfLargeStepsIsCutWhereTheRowsAreStored(t *testing.T) {
+	w := newGroup(t)
+	lead, step := w.leader(), strings.Repeat("x", w.cfg.LogBytes/4)
+	w.write(lead, step)
+	w.stored = w.disks[lead].At.Index
+	w.write(lead, step)
+	w.advance(10)
+	for n, v := range w.disks {
+		if first := v.Log[0].GetIndex(); first != w.stored {
+			t.Errorf("the log of member %d begins at %d, want %d", n, first, w.stored)
+		}
 	}
 }

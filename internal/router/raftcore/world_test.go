@@ -72,6 +72,7 @@ type world struct {
 	writes       [Members]*Write // in flight
 	hung         [Members]bool   // writes do not complete
 	syncMicros   [Members]uint64
+	stored       uint64 // see Input.Stored
 	syncs        [Members]int
 	slowData     [Members]bool // appends and snapshots for a member wait in data
 	data         [Members][]envelope
@@ -210,7 +211,7 @@ func (w *world) finishWrite(n int) {
 		v.At = a.At
 	}
 	w.send(n, job.Snapshots)
-	w.step(n, Input{Kind: InWritten, N: w.syncMicros[n]})
+	w.step(n, Input{Kind: InWritten, N: w.syncMicros[n], Stored: w.stored})
 }
 
 func (w *world) send(n int, messages []*pb.Message) {

@@ -51,7 +51,8 @@ func (m *Member) serveWrites(write func(*raftcore.Write) error) error {
 			if err := m.openSnapshots(job); err != nil {
 				return err
 			}
-			m.stepInput(nil, raftcore.Input{Kind: raftcore.InWritten, N: uint64(time.Since(began).Microseconds())})
+			took := uint64(time.Since(began).Microseconds())
+			m.stepInput(nil, raftcore.Input{Kind: raftcore.InWritten, N: took, Stored: m.cfg.Journal.StoredIndex()})
 		}
 	}
 }

@@ -179,7 +179,7 @@ func (x *testGroup) commit(step []byte) {
 		x.n++
 		lead := x.leader()
 		epoch := lead.epoch()
-		lead.Propose(epoch, x.n, step)
+		lead.Propose(epoch, x.n, raftcore.SplitStep(step, raftcore.MaxChunkBytes))
 		lead.ReadIndex(epoch, x.n)
 		require.Eventually(x.t, "a commit", func() bool {
 			done = lead.get(func() uint64 { return min(lead.mu.synced, lead.mu.round) }) == x.n

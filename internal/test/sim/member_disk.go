@@ -52,6 +52,9 @@ type diskJob struct {
 	installed journaldisk.Volume
 }
 
+// entriesPerFlush is the number of log entries after which a disk reports that it has stored their rows.
+const entriesPerFlush = 8
+
 // fastSyncMicros is the latency of a healthy disk.
 const fastSyncMicros = 500
 
@@ -93,7 +96,9 @@ func (m *member) finishWrite() bool {
 			m.sendSnapshot(m.group.members[to], msg)
 		}
 	}
-	m.step(raftcore.Input{Kind: raftcore.InWritten, N: uint64(m.group.now()-job.began)*1000 + fastSyncMicros})
+	micros := uint64(m.group.now()-job.began)*1000 + fastSyncMicros
+	stored := m.disk.At.Index / entriesPerFlush * entriesPerFlush
+	m.step(raftcore.Input{Kind: raftcore.InWritten, N: micros, Stored: stored})
 	return true
 }
 

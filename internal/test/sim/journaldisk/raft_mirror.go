@@ -70,7 +70,7 @@ func replayLog(j *journal.Journal, from raftcore.Position, want *raftcore.Stored
 	for _, proposal := range lost.UnappliedSteps() {
 		steps = append(steps, stepsOf(proposal)...)
 	}
-	applied := raftcore.Applied{Step: raftcore.SplitStep(encodeBatch(steps), raftcore.MaxChunkBytes), At: want.At}
+	applied := raftcore.Applied{Step: raftcore.SplitStep(encodeBatch(steps), raftcore.MaxChunkBytes).Collect(), At: want.At}
 	must(j.Write(&raftcore.Write{Save: raftcore.Save{Seen: want.Seen}, Applied: []raftcore.Applied{applied}}))
 }
 
@@ -82,7 +82,7 @@ func (m *RaftMirror) Write(job *raftcore.Write, installed Volume, stepsOf Resolv
 	}
 	for _, a := range job.Applied {
 		if a.Step != nil {
-			a.Step = raftcore.SplitStep(encodeBatch(stepsOf(a.Step.Join(0))), raftcore.MaxChunkBytes)
+			a.Step = raftcore.SplitStep(encodeBatch(stepsOf(a.Step.Join(0))), raftcore.MaxChunkBytes).Collect()
 		}
 		w.Applied = append(w.Applied, a)
 	}

@@ -105,7 +105,8 @@ func (c *Rounds) EndStep() {
 	}
 	c.assertStep()
 	c.Work.ready.renewBudget()
-	if c.Runnable() || len(c.Work.Stalls.ended) > 0 || c.Work.Turns.due {
+	hasCopiesLeft := c.Work.renewCopyBudget()
+	if c.Runnable() || hasCopiesLeft || len(c.Work.Stalls.ended) > 0 || c.Work.Turns.due {
 		c.Time.TickWithin(1)
 	}
 }

@@ -116,7 +116,7 @@ func (c *Rounds) awaitReconnect(o *Op) bool {
 	}
 	o.leaveWindow()
 	o.Gen++
-	c.Work.holdBack(&window{}, pacedOp{o, 1, func(c *Txns, o *Op) { c.reads.restartRead(o) }})
+	c.Work.holdBack(&window{}, pacedOp{o, 0, func(c *Txns, o *Op) { c.reads.restartRead(o) }})
 	return true
 }
 

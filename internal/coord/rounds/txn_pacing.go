@@ -1,6 +1,10 @@
 package rounds
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/distributedstorage/ds/internal/kv/wire"
+)
 
 // A large transaction locks, reads and writes only a window of its keys at a time.
 // Otherwise it would overflow the servers' lanes and miss their deadlines, and other clients would queue
@@ -17,9 +21,32 @@ type window struct {
 
 // pacedOp is an operation that has yet to send its requests.
 type pacedOp struct {
-	o      *Op
-	weight int
-	send   func(*Txns, *Op)
+	o     *Op
+	bytes int // that its requests transfer
+	send  func(*Txns, *Op)
+}
+
+// copiedBytes returns the bytes that p copies to a lane. A read has no value, and a large one is sent from its own buffer.
+func (p *pacedOp) copiedBytes() int {
+	if p.o.Kind != KindPending || p.bytes > wire.LargeValue {
+		return 0
+	}
+	return p.bytes
+}
+
+// fitsStep reports whether p may be sent in the current step. No client is served during a step, and the driver reuses
+// the buffers only of short ones.
+func (c *Work) fitsStep(p pacedOp) bool {
+	return p.copiedBytes() == 0 || c.stepCopyBytes < c.Config.MaxStepCopyBytes
+}
+
+func (c *Work) countCopy(p pacedOp) { c.stepCopyBytes += p.copiedBytes() }
+
+// renewCopyBudget is called at the end of a step. It reports whether requests may have been held back for the next.
+func (c *Work) renewCopyBudget() (hasCopiesLeft bool) {
+	hasCopiesLeft = c.stepCopyBytes >= c.Config.MaxStepCopyBytes && len(c.windows) > 0
+	c.stepCopyBytes = 0
+	return hasCopiesLeft
 }
 
 func (c *Work) windowSize() int { return max(2, min(c.Config.MaxTxnWindow, c.Config.LaneOperations/4)) }
@@ -41,8 +68,9 @@ func (c *Txns) advanceLocking() {
 
 // pace calls send, which transfers about this many bytes for o, as soon as the window has room.
 func (c *Txns) pace(w *window, o *Op, bytes int, send func(*Txns, *Op)) {
-	p := pacedOp{o, 1 + bytes/bytesPerRequest, send}
-	if len(w.backlog) == 0 && int(o.KeyIndex) < c.Config.MaxTxnWindow && w.inFlight < c.Work.windowSize() {
+	p := pacedOp{o, bytes, send}
+	fitsStep := int(o.KeyIndex) < c.Config.MaxTxnWindow && c.Work.fitsStep(p)
+	if len(w.backlog) == 0 && fitsStep && w.inFlight < c.Work.windowSize() {
 		c.enterWindow(w, p)
 		return
 	}
@@ -58,13 +86,15 @@ func (c *Txns) retryRead(o *Op) bool {
 	}
 	o.leaveWindow()
 	o.Gen++
-	c.Work.holdBack(&t.window, pacedOp{o, 1, (*Txns).readKey})
+	c.Work.holdBack(&t.window, pacedOp{o, 0, (*Txns).readKey})
 	return true
 }
 
 func (c *Txns) enterWindow(w *window, p pacedOp) {
-	w.inFlight += p.weight
-	p.o.window, p.o.weight = w, int32(p.weight)
+	weight := 1 + p.bytes/bytesPerRequest
+	w.inFlight += weight
+	p.o.window, p.o.weight = w, int32(weight)
+	c.Work.countCopy(p)
 	p.send(c, p.o)
 }
 
@@ -91,7 +121,7 @@ func (c *Txns) advanceWindow(w *window) {
 		if up, _ := c.Peers.Up(p.o.Partition()); (up == 0 || !p.o.New) && c.admission.AwaitsServers(p.o.Partition()) {
 			return
 		}
-		if sent == c.Config.MaxTxnWindow {
+		if sent == c.Config.MaxTxnWindow || !c.Work.fitsStep(p) {
 			c.Time.TickWithin(1)
 			return
 		}

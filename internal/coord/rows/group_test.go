@@ -27,7 +27,8 @@ type groupRunHint struct {
 }
 
 func newGroupRun() *groupRun {
-	return &groupRun{Journal: Journal{Base: &step.Base{Effects: &step.Effects{}}}, disk: map[string]string{}, want: map[string]string{}}
+	base := &step.Base{Config: step.DefaultConfig(), Effects: &step.Effects{}}
+	return &groupRun{Journal: Journal{Base: base}, disk: map[string]string{}, want: map[string]string{}}
 }
 
 // addHint adds the hint for a value of the given length, or for a tombstone if that is negative.
@@ -59,7 +60,7 @@ func (r *groupRun) endStep() int {
 		if op.Delete {
 			delete(r.disk, key)
 		} else {
-			r.disk[key] = string(e.JournalBytes[op.Value.From:op.Value.To])
+			r.disk[key] = string(op.FindValue(e.JournalBytes))
 		}
 	}
 	r.Effects = &step.Effects{}
@@ -148,4 +149,17 @@ func TestTruncatedGroupRowIsCorrupt(t *testing.T) {
 			}
 		}
 	}
+}
+
+// The rows of a bulk transaction do not make the step's common buffer double again and again.
+func TestLongValuesOfALargeStepGetTheirOwnBuffers(t *testing.T) {
+	r := newGroupRun()
+	for range 100 {
+		r.addHint(30_000)
+	}
+	if size := len(r.Effects.JournalBytes); size > 2*r.Config.MaxStepCopyBytes {
+		t.Errorf("the step's buffer has %d bytes", size)
+	}
+	r.endStep()
+	r.requireHints(t)
 }

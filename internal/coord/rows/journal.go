@@ -1,6 +1,7 @@
 package rows
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
 	"slices"
@@ -54,9 +55,23 @@ type Meta struct {
 // Put writes a row whose value is the concatenation of parts. It copies the key and the parts.
 func (c *Journal) Put(key []byte, parts ...[]byte) { c.emit(c.makePut(key, parts...)) }
 
+// A value is long from 1/longValueShare of Config.MaxStepCopyBytes on.
+const longValueShare = 64
+
+// needsOwnBuffer reports whether a value is long, and the step already has many bytes. Their common buffer would
+// double, and so copy the values of a bulk transaction several times.
+func (c *Journal) needsOwnBuffer(value []byte) bool {
+	limit := c.Config.MaxStepCopyBytes
+	return len(value) > limit/longValueShare && len(c.Effects.JournalBytes) >= limit && !c.deferred.on
+}
+
 func (c *Journal) makePut(key []byte, parts ...[]byte) step.JournalOp {
 	e := c.Effects
 	op := step.JournalOp{Key: c.BytesToJournal(key)}
+	if len(parts) == 1 && c.needsOwnBuffer(parts[0]) {
+		op.Shared = bytes.Clone(parts[0])
+		return op
+	}
 	op.Value.From = uint32(len(e.JournalBytes))
 	for _, p := range parts {
 		e.JournalBytes = append(step.Grow(e.JournalBytes, len(p)), p...)

@@ -23,6 +23,9 @@ type Thresholds struct {
 	MaxScannedKeys int
 	// MaxTxnWindow is the number of small requests that one transaction may have in flight. The minimum is 2.
 	MaxTxnWindow int
+	// MaxStepCopyBytes is the size of the values after which transactions copy no more to the servers' lanes in one
+	// step. It also limits the long values in Effects.JournalBytes.
+	MaxStepCopyBytes int
 	// MaxExtensions limits how often ordinary runs extend a transaction's locks. Then a long run takes over.
 	MaxExtensions int
 	// MaxPageWaits is the number of waits for pages after which a long run takes over. It bounds the reruns,
@@ -51,7 +54,7 @@ func defaultThresholds() Thresholds {
 		MaxStepWork: 500_000, MaxPendingWrites: 4096, MaxNarrowQueues: 1 << 14, WideChains: 1 << 20,
 		MinFilterKeys: 256, ListPageKeys: 4096,
 		MaxScannedKeys: 128, MaxTxnWindow: 1024, MaxExtensions: 4, MaxPageWaits: 8, MinKeyWaits: 8,
-		MinBulkBytes:   2 << 20,
+		MaxStepCopyBytes: 256 << 10, MinBulkBytes: 2 << 20,
 		MaxQueuedPages: 4096, MaxDeferredPages: 1 << 14, MaxMarkers: 1 << 17, MaxOpenSnapshots: 32,
 	}
 }

@@ -108,7 +108,7 @@ func (t *group) next(db *pebble.DB) *segment {
 func appendOp(batch *pebble.Batch, op *step.JournalOp, rows []byte) {
 	key := rows[op.Key.From:op.Key.To]
 	end := rows[op.End.From:op.End.To]
-	value := rows[op.Value.From:op.Value.To]
+	value := op.FindValue(rows)
 	var d *pebble.DeferredBatchOp
 	switch {
 	case len(end) > 0:

@@ -32,13 +32,10 @@ func (l *largeStep) estimateSize() int {
 // splitOp returns an operation's key, and its value or the end of its range.
 func (l *largeStep) splitOp(op *step.JournalOp) (key, second []byte) {
 	key = l.bytes[op.Key.From:op.Key.To]
-	switch {
-	case op.Delete:
+	if op.Delete {
 		return key, l.bytes[op.End.From:op.End.To]
-	case op.Shared != nil:
-		return key, op.Shared
 	}
-	return key, l.bytes[op.Value.From:op.Value.To]
+	return key, op.FindValue(l.bytes)
 }
 
 // encode passes the step to write, piece by piece, in the format of a Pebble batch. write must not keep a piece.

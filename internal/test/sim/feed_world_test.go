@@ -50,7 +50,7 @@ func (x *feedWorld) AppendRequest(_ *Router, batch []step.Input) []step.Input { 
 
 func (x *feedWorld) OnEffects(_ *Router, e *step.Effects) {
 	for _, op := range e.Journal {
-		for _, row := range rows.ReadRows(e.JournalBytes[op.Key.From:op.Key.To], e.JournalBytes[op.Value.From:op.Value.To]) {
+		for _, row := range rows.ReadRows(e.JournalBytes[op.Key.From:op.Key.To], op.FindValue(e.JournalBytes)) {
 			x.written[row.Partition%kv.Partitions] = true
 		}
 	}

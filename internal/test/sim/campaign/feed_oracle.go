@@ -131,7 +131,7 @@ func (o *feedOracle) observeStep(rt *sim.Router, e *step.Effects) {
 		if op.Delete {
 			continue
 		}
-		for _, row := range rows.ReadRows(e.JournalBytes[op.Key.From:op.Key.To], e.JournalBytes[op.Value.From:op.Value.To]) {
+		for _, row := range rows.ReadRows(e.JournalBytes[op.Key.From:op.Key.To], op.FindValue(e.JournalBytes)) {
 			o.observeRow(core, e.JournalSeq, row)
 		}
 	}

@@ -80,7 +80,7 @@ func (f *formatOperator) coverRows(e *step.Effects) {
 		key := e.JournalBytes[op.Key.From:op.Key.To]
 		switch {
 		case op.Delete:
-		case key[0] == rows.RowGroup && len(rows.ReadRows(key, e.JournalBytes[op.Value.From:op.Value.To])) == 0:
+		case key[0] == rows.RowGroup && len(rows.ReadRows(key, op.FindValue(e.JournalBytes))) == 0:
 			f.cover(stateGroupRowMarked)
 		case key[0] == rows.RowGroup && f.p.LowLevel:
 			f.cover(stateGroupRowAfterRaise)

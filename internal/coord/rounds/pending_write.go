@@ -12,6 +12,7 @@ import (
 //
 // If the journal alone has enough disks, a committed record waits for the next tick, and a newer one replaces
 // it meanwhile. So the servers write a queue's keys fifty times a second, however many jobs pass through.
+// The records of a bulk transaction do not wait, because the next one waits for them (txn_bulk.go).
 
 const (
 	// Replies wait for all replicas once the pending values have 1/pendingShare of Config.LargeBytes, as they do
@@ -76,6 +77,7 @@ func (c *Rounds) stageWrite(o *Op, g *commitGroup, v kv.Version) {
 		w.holdGroup(g)
 		w.older, s.writes[w.Hash], g.writes = s.writes[w.Hash], w, append(g.writes, w)
 		s.Pending++
+		g.pending++
 		c.Work.invalidateCached(o.Hash)
 	}
 	if s.bytes += int64(len(o.Value) - len(w.Value)); o.Kind == KindLocked {
@@ -134,7 +136,9 @@ func (c *Rounds) onCommitted(w *Op) {
 	}
 	// Limits on the data are enforced from what the servers have been sent.
 	limited := c.Effects.Limit.Bytes > 0 && 2*c.Peers.Stored.Bytes+2*uint64(s.bytes) > uint64(c.Effects.Limit.Bytes)
-	if c.checkDurable(w); w.delaysGroup || w.urgent || w.Preset != nil || limited || c.Peers.AnyLowOnCapacity(w.Partition()) {
+	c.checkDurable(w)
+	isAwaited := w.delaysGroup || w.urgent || w.group == c.Work.bulk.group
+	if isAwaited || w.Preset != nil || limited || c.Peers.AnyLowOnCapacity(w.Partition()) {
 		c.sendPending(w)
 		return
 	}
@@ -217,6 +221,8 @@ func (c *Rounds) endPending(w *Op) {
 	s := &c.Work.Commits
 	c.Hints.SeparateHint(&w.Write)
 	s.Pending, s.bytes = s.Pending-1, s.bytes-int64(len(w.Value))
+	w.group.pending--
+	c.Work.endBulkTurn(w.group)
 	switch newer := s.writes[w.Hash]; {
 	case newer != w:
 		for newer.older != w {

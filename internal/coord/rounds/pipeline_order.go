@@ -98,6 +98,11 @@ func (r *Request) isTransaction() bool {
 	return (r.Op == step.OpMultiKey || r.Op == step.OpExec) && r.Origin == FromClient && r.Waiter == nil
 }
 
+// mayArriveLater reports whether r's transaction may give up its keys, because no later request of its client has started.
+func (s *Stalls) mayArriveLater(r *Request) bool {
+	return r.isTransaction() && !r.waited && (r.stalls || s.last[r.Conn] == r)
+}
+
 // forgetLast makes a client's transaction keep its place, unless it already stalls its connection.
 func (s *Stalls) forgetLast(conn step.ConnID) {
 	if len(s.last) > 0 {

@@ -42,6 +42,9 @@ func (c *Txns) awaitGrant(t *Txn) {
 	// A restart discards the run's work. So others may wait for as long again as that has taken. They wait longer after
 	// each recall, or later transactions could take the memory whenever t is locking its keys again.
 	worked := t.long.workClock(now) - t.long.runBeganAt
+	if m.bulk && worked < step.TickInterval {
+		worked = 0 // its commit takes longer
+	}
 	m.request.yieldAt = now + worked + m.request.recalls*step.TickInterval
 	t.long.run.AwaitResources(func() bool { return m.wanted == 0 })
 }
@@ -176,7 +179,7 @@ func (c *Txns) freeWantedKeys(t *Txn) {
 	if !t.awaitsMemory() || r.waited || !c.holdsWantedKeys(t) {
 		return
 	}
-	mayArriveLater := r.stalls && r.isTransaction()
+	mayArriveLater := c.Work.Stalls.mayArriveLater(r)
 	isOverdue := mayArriveLater && c.Time.MonoMillis >= t.memory.request.yieldAt
 	if isOverdue || (mayArriveLater || t.ticket != 0) && c.blocksGranted(t) {
 		t.restart(ReasonKeysWanted)
@@ -184,11 +187,10 @@ func (c *Txns) freeWantedKeys(t *Txn) {
 }
 
 // holdsWantedKeys reports whether a request waits for one of t's keys.
-func (c *Txns) holdsWantedKeys(t *Txn) bool {
-	return slices.ContainsFunc(t.long.awaited, func(h *LockedKey) bool {
-		return h.Op != noOp && !c.holder(h).Pending.Empty()
-	})
-}
+func (c *Txns) holdsWantedKeys(t *Txn) bool { return slices.ContainsFunc(t.long.awaited, c.isWanted) }
+
+// isWanted reports whether a request waits for a locked key.
+func (c *Txns) isWanted(h *LockedKey) bool { return h.Op != noOp && !c.holder(h).Pending.Empty() }
 
 // releasesGrantSoon reports whether t has a grant, and waits for neither keys nor memory. A script does not count,
 // because it may run for a minute.

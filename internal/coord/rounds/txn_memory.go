@@ -49,8 +49,9 @@ type txnMemory struct {
 	dropped int64 // values that its commands need, and that did not fit
 	large   bool  // it uses a large value or page, or builds a large reply: see reply_memory.go
 
-	written int64 // the values that the run has written
-	bulk    bool  // a run has written Config.MinBulkBytes: see txn_bulk.go
+	written   int64 // the values that the run has written
+	bulk      bool  // a run has written Config.MinBulkBytes: see txn_bulk.go
+	contended bool  // requests that it may let pass were waiting for its keys then
 
 	charged int64 // its part of Work.TxnBytes, which does not shrink while it runs
 	granted int64 // what it may use as a large transaction; 0 if it is not one

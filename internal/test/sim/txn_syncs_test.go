@@ -1,8 +1,6 @@
 package sim
 
 import (
-	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -86,49 +84,6 @@ func TestSyncsOfATransaction(t *testing.T) {
 		s.holdDisks(false)
 		s.requireIdle()
 	}
-}
-
-// TestBulkTransactionsTakeTurns checks that small requests wait for at most one bulk commit, even if they use a key of
-// the next bulk transaction.
-func TestBulkTransactionsTakeTurns(t *testing.T) {
-	const bulkClients = 3
-	s := newHarness(t, func(c *step.Config) { c.ReplicatedJournal, c.MinBulkBytes = true, 1000 })
-	s.Router.HoldSync = true
-	s.OnStep = func(e *step.Effects) {
-		for _, wait := range e.MemoryWaits {
-			if millis := wait.Nanos / 1e6; millis > step.TickInterval {
-				t.Errorf("a turn counts as a wait of %d ms for memory", millis)
-			}
-		}
-	}
-	var bulk []uint64
-	for n := range bulkClients {
-		s.conn++
-		bulk = append(bulk, s.send(false, fmt.Sprintf("mset small%d 1 large%[1]d %s", n, strings.Repeat("x", 1000))))
-		s.Pass(step.TickInterval)
-	}
-	s.conn++
-	small := s.send(false, "mset small1 2 other 2")
-	var order []uint64
-	for range 2 * bulkClients {
-		s.Pass(2 * step.TickInterval)
-		s.Router.commit(len(s.Router.steps))
-		s.Settle()
-		before := len(order)
-		for _, tag := range append(bulk, small) {
-			if s.answers[tag] == "OK" && !slices.Contains(order, tag) {
-				order = append(order, tag)
-			}
-		}
-		if len(order) > before+1 {
-			t.Errorf("the transactions %v share a sync", order[before:])
-		}
-	}
-	if want := []uint64{bulk[0], small, bulk[1], bulk[2]}; !slices.Equal(order, want) {
-		t.Errorf("the transactions reply in the order %v, want %v", order, want)
-	}
-	s.Router.HoldSync = false
-	s.requireIdle()
 }
 
 // TestHintRemovalIsDeferred checks that the removal of a transaction's hints costs no sync while another

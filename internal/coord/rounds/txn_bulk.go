@@ -2,8 +2,8 @@ package rounds
 
 import "slices"
 
-// A replicated journal commits one step at a time, and a small transaction waits for the step in flight and then for
-// its own. So that at most one of the two is long, bulk transactions, which write megabytes, take turns: each waits in
+// The journal commits one step at a time, and a small transaction waits for the step in flight and then for its own.
+// So that at most one of the two is long, bulk transactions, which write megabytes, take turns: each waits in
 // the queue for grants until the turn of the one before has ended. Like any run in that queue, it gives up the keys
 // that others want, unless a later request of its client has started.
 //
@@ -22,11 +22,17 @@ type bulkTurn struct {
 	endsBy int64  // in monotonic milliseconds; 0 until the group has replied
 }
 
+// hasBulkTurns is false for a single router whose servers have their own disks. They write one transaction while the
+// journal commits the next, so turns could halve the rate of an import.
+func (c *Txns) hasBulkTurns() bool {
+	return c.Config.ReplicatedJournal || c.Config.ServersOnJournalDisk != 0
+}
+
 // countWritten adds to the size of the values that t's run has written.
 func (c *Txns) countWritten(t *Txn, bytes int64) {
 	m := &t.memory
 	m.written += bytes
-	if m.bulk || m.written < c.Config.MinBulkBytes || !c.Config.ReplicatedJournal {
+	if m.bulk || m.written < c.Config.MinBulkBytes || !c.hasBulkTurns() {
 		return
 	}
 	if c.involvesOtherKeys(t) && c.request(t).isTransaction() {

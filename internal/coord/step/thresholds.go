@@ -33,7 +33,7 @@ type Thresholds struct {
 	MaxPageWaits int
 	// MinKeyWaits is the number of waits for keys before a long run looks ahead.
 	MinKeyWaits int
-	// MinBulkBytes is the size of the written values from which transactions use a replicated journal one at a time.
+	// MinBulkBytes is the size of the written values from which transactions use the journal one at a time.
 	MinBulkBytes int64
 
 	// MaxQueuedPages is the number of pages queued for deletion at which the search for more garbage waits.

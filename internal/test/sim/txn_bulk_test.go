@@ -82,6 +82,25 @@ func TestBulkTransactionsTakeTurns(t *testing.T) {
 	s.requireIdle()
 }
 
+// Turns apply to one container too, but not to a single router whose servers have their own disks.
+func TestLayoutsWithBulkTurns(t *testing.T) {
+	for serversOnJournalDisk, wantSteps := range map[uint64]int{0b111: 3, 0: 2} {
+		s := newHarness(t, func(c *step.Config) { c.ServersOnJournalDisk, c.MinBulkBytes = serversOnJournalDisk, bulkBytes })
+		s.Router.HoldSync = true
+		s.sendBulk("a", "large")
+		s.Pass(step.TickInterval)
+		second := s.sendBulk("b", "larger")
+		s.Pass(step.TickInterval)
+		steps := 0
+		for ; s.answers[second] == "" && steps < 10; steps++ {
+			s.commitOnce()
+		}
+		require.Equal(t, steps, wantSteps)
+		s.Router.HoldSync = false
+		s.requireIdle()
+	}
+}
+
 // A bulk transaction's turn lasts until the servers have its records, but a hung one ends it within its deadline.
 func TestBulkTurnWaitsForServers(t *testing.T) {
 	s := newHarness(t, lowerBulkSize)

@@ -161,6 +161,7 @@ func (c *expirer) startCycle() {
 			scan.link = 0 // its counts omit the records that have expired, so it is asked as soon as it can be
 			continue
 		}
+		c.lingering = c.lingering || s.State != status.InSync // it may yet get records that have expired
 		scan.link, scan.partitions = s.Link, wire.AppendPartitions(scan.partitions[:0], func(p kv.Partition) bool { return listers[p] == s })
 		if c.request(scan, s); c.isSlow(s) && !slices.Contains(listers[:], s) { // no cycle waits for it
 			c.lingering = true

@@ -67,7 +67,7 @@ func (h *History) Writes(key int, db kv.DB, name string) *Writes {
 // classify adds a call to the lists that it belongs in.
 func (w *Writes) classify(c *Call) {
 	if len(c.In.Value) > 0 {
-		if had := w.texts[string(c.In.Value)]; had == nil || had.NoEffect || c.Repeats {
+		if had := w.texts[string(c.In.Value)]; had == nil || had.NoEffect || c.Repeats && !c.NoEffect {
 			w.texts[string(c.In.Value)] = c
 		}
 	}

@@ -75,6 +75,10 @@ var replicaCases = []writesCase{
 	}},
 	{"an unknown write", "b1.", "", func(s *historyBuilder) { s.add(command.Set, "b1.", unknown); s.add(command.Set, "a1.", nil) }},
 	{"a refused write", "b1.", "told BUSY", func(s *historyBuilder) { s.add(command.Set, "a1.", nil); s.add(command.Set, "b1.", refused) }},
+	{"an unknown write, refused when repeated", "b1.", "", func(s *historyBuilder) {
+		s.add(command.Set, "b1.", unknown)
+		s.add(command.Set, "b1.", refused).Repeats = true
+	}},
 	{"appended to a refused write", "b1.c1.", "told BUSY", func(s *historyBuilder) {
 		s.add(command.Set, "b1.", refused)
 		s.add(command.Append, "c1.", unknown)

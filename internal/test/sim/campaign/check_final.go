@@ -40,13 +40,15 @@ func (fc *finalChecker) checkFinalState() {
 		stats := fc.internals().Vitals().Pages
 		return stats.PagesWritten + stats.PagesDeleted
 	}
-	before := pageChanges()
+	before, epoch := pageChanges(), fc.internals().Vitals().Epoch
 	fc.w.Pass(2500) // let lazy journal writes finish
 	// A hash field may have just expired. Its purge takes time, and with tiny lanes it leaves hints to heal.
-	purging := func() bool {
-		return fc.internals().Idle() != nil || pageChanges() > before && len(fc.internals().Debts()) > 0
+	// A leader may also hand over for the packets that it lost before the healing, which leaves suspect versions.
+	hasNewWork := func() bool {
+		mayHaveDebts := pageChanges() > before || fc.group != nil && fc.internals().Vitals().Epoch != epoch
+		return fc.internals().Idle() != nil || mayHaveDebts && len(fc.internals().Debts()) > 0
 	}
-	for waited := 0; waited < 10_000 && purging(); waited += 100 {
+	for waited := 0; waited < 10_000 && hasNewWork(); waited += 100 {
 		fc.w.Pass(100)
 	}
 	for _, row := range fc.internals().Debts() {

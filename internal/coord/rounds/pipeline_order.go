@@ -98,7 +98,8 @@ func (r *Request) isTransaction() bool {
 	return (r.Op == step.OpMultiKey || r.Op == step.OpExec) && r.Origin == FromClient && r.Waiter == nil
 }
 
-// mayArriveLater reports whether r's transaction may give up its keys, because no later request of its client has started.
+// mayArriveLater reports whether r's transaction may give up its keys, because no later request of its client has
+// started.
 func (s *Stalls) mayArriveLater(r *Request) bool {
 	return r.isTransaction() && !r.waited && (r.stalls || s.last[r.Conn] == r)
 }

@@ -100,9 +100,9 @@ func (c *Txns) mayLetOthersPass(t *Txn) bool {
 	return !t.Watched && c.Work.Stalls.mayArriveLater(c.request(t))
 }
 
-// letsOthersPass reports whether t gives up its keys, once, for the requests that have queued while it read its records.
-// They would otherwise wait for its reads and for its commit. t stays away until the next millisecond, so that they get
-// a commit group of their own. A run that has worked for long is not discarded.
+// letsOthersPass reports whether t gives up its keys, once, for the requests that have queued while it read its
+// records. They would otherwise wait for its reads and for its commit. t stays away until the next millisecond, so that
+// they get a commit group of their own. A run that has worked for long is not discarded.
 func (c *Txns) letsOthersPass(t *Txn) bool {
 	request, now := &t.memory.request, c.Time.MonoMillis
 	switch {

@@ -26,7 +26,8 @@ type pacedOp struct {
 	send  func(*Txns, *Op)
 }
 
-// copiedBytes returns the bytes that p copies to a lane. A read has no value, and a large one is sent from its own buffer.
+// copiedBytes returns the bytes that p copies to a lane. A read has no value, and a large one is sent from its own
+// buffer.
 func (p *pacedOp) copiedBytes() int {
 	if p.o.Kind != KindPending || p.bytes > wire.LargeValue {
 		return 0

@@ -10,7 +10,7 @@ import (
 )
 
 // This file reads a step, which has the format of a Pebble batch, from its chunks. Pebble's own reader needs a copy of
-// the step in one piece, which takes about as long as the step's sync.
+// the step in one piece.
 
 // rowChange is a record of a step that sets or deletes one row.
 type rowChange struct {

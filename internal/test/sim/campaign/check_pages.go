@@ -249,7 +249,8 @@ func (pc *pageChecker) readKeys(hl *healer, h *collectionHistory) {
 		if c.Answers != nil {
 			return c.Answers[0]
 		}
-		// A leader whose disk was slow may hand over just after the healing, and an indexer's listings may fill a tiny lane.
+		// A leader whose disk was slow may hand over just after the healing.
+		// An indexer's listings may fill a tiny lane.
 		isAtLimit := c.reply == fault.Busy.Prefix() && !pc.p.hasHighLimits()
 		if (c.Unknown || isAtLimit) && !retried {
 			retried = true

@@ -19,6 +19,7 @@ type call struct {
 	size int      // total length of argv, in bytes
 
 	inputFollows bool // the client has already sent more
+	ownsWords    bool // the words of argv stay valid for good, although argv itself does not
 	takesTurn    bool // the handler must submit a request, with which the core orders it: see turns.go
 
 	// store is set for a command inside an atomic step; see stepHost. The step may be restarted or discarded,

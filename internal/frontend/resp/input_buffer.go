@@ -75,6 +75,16 @@ func (b *inputBuffer) compact() {
 // maxConsumedBytes is how much parsed input a buffer may keep. No budget counts it.
 const maxConsumedBytes = 1 << 20
 
+// A command keeps a buffer that is longer by at most 1/maxSlackShare of it.
+const maxSlackShare = 16
+
+// yieldsToCommand reports whether a command of this length, which rest bytes follow, may keep the buffer. It must
+// nearly fill the buffer, and releaseConsumed must be certain to replace that.
+func (b *inputBuffer) yieldsToCommand(length, rest int) bool {
+	isBuffered := len(b.unparsed()) >= length
+	return isBuffered && length > maxConsumedBytes && rest <= maxIdleBuffer && cap(b.buf) <= length+length/maxSlackShare
+}
+
 // releaseConsumed moves the unparsed bytes to a new buffer after a long command, and reports whether it did.
 func (b *inputBuffer) releaseConsumed() bool {
 	rest := b.unparsed()

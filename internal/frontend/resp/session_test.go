@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -337,9 +338,35 @@ func TestLongValueInATransactionIsBufferedOnce(t *testing.T) {
 			batch = r.s.Feed(data, batch)
 		}
 	})
-	// The growing buffer takes twice the value, and the queue has a copy.
-	if allocated > 7*valueBytes/2 || len(batch) != 1 || !batch[0].Shared {
+	// The growing buffer takes twice the value, and the queue keeps it.
+	if allocated > 5*valueBytes/2 || len(batch) != 1 || !batch[0].Shared {
 		t.Errorf("%d bytes are allocated for %d requests", allocated, len(batch))
+	}
+}
+
+// A queued command may keep the input buffer, which later input must then leave alone.
+func TestQueuedValuesSurviveLaterInput(t *testing.T) {
+	rng := rand.New(rand.NewSource(1))
+	lengths := []int{1, maxIdleBuffer - 100, maxIdleBuffer + 100, maxConsumedBytes - 100, maxConsumedBytes, 3 << 19}
+	for trial := range 30 {
+		r := newRig(nil)
+		input := encodeCommand("MULTI")
+		var values []string
+		for n := range 4 {
+			values = append(values, strings.Repeat(strconv.Itoa(n), lengths[rng.Intn(len(lengths))]))
+			input = append(input, encodeCommand("SET", strconv.Itoa(n), values[n])...)
+		}
+		input = append(input, encodeCommand("EXEC")...)
+		read := make([]byte, []int{10_000, 64 << 10, 300_000, 2 << 20}[trial%4])
+		for data := range slices.Chunk(input, len(read)) {
+			r.feed(read[:copy(read, data)])
+		}
+		r.takeOutput()
+		for n, value := range values {
+			if r.call("GET", strconv.Itoa(n)) != fmt.Sprintf("$%d\r\n%s\r\n", len(value), value) {
+				t.Fatalf("trial %d: value %d has changed", trial, n)
+			}
+		}
 	}
 }
 

@@ -160,7 +160,7 @@ func (h *transactionHandler) add(c *call) string {
 	if c.hasTooManyKeys() {
 		return transactionLimitText(c.client.limits.MaxTransaction)
 	}
-	argv, size := cloneArgv(c.argv) // the input buffer is reused
+	argv, size := c.retainArgv()
 	it := queuedCommand{cmd: c.cmd, argv: argv}
 	m.db = h.bind(c.client, &it, m.db)
 	m.memory += it.memory(size)
@@ -202,6 +202,18 @@ func (h *transactionHandler) bind(client *clientState, it *queuedCommand, db kv.
 
 // usualCommands is the number of commands for which a transaction allocates at once.
 const usualCommands = 6
+
+// retainArgv returns the command's words in memory that outlives the call, and their total length.
+func (c *call) retainArgv() (argv [][]byte, size int) {
+	if !c.ownsWords {
+		return cloneArgv(c.argv)
+	}
+	for _, word := range c.argv {
+		argv = append(argv, slices.Clip(word))
+		size += len(word)
+	}
+	return argv, size
+}
 
 // cloneArgv copies a command's words into one buffer, and returns them with their total length.
 func cloneArgv(argv [][]byte) (clone [][]byte, size int) {

@@ -27,8 +27,9 @@ const (
 	queueLength = 1024
 	// maxControlBytes is how much may wait for the control connection.
 	maxControlBytes = 1 << 20
-	// maxDirectBytes is the largest append that is encoded while the state machine waits.
-	maxDirectBytes = 256 << 10
+	// maxDirectBytes is the largest append that is sent while the state machine waits. A full chunk exceeds it, so a
+	// large step does not delay the leader's own write and its ReadIndex rounds.
+	maxDirectBytes = raftcore.MaxChunkBytes
 )
 
 var errQueueFull = errors.New("the send queue for the other router is full")

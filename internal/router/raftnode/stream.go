@@ -15,7 +15,7 @@ import (
 const (
 	streamBufferBytes = 64 << 10
 	// maxReusedBytes is the largest buffer that a stream keeps for later frames.
-	maxReusedBytes = 2 * maxDirectBytes
+	maxReusedBytes = 4 * maxDirectBytes
 )
 
 // stream reads and writes frames on a connection. One goroutine reads; any may write.

@@ -163,6 +163,8 @@ func (c *Hints) replaceRows(o *copies.Write, s *reqtable.Slot, hadEntryRow, hadV
 		c.Journal.Del(c.EntryKey(s))
 	}
 	switch {
+	case s.Record && o.Frozen:
+		c.Journal.PutShared(c.ValueKey(s), o.Value)
 	case s.Record && !joins:
 		c.Journal.PutValue(c.ValueKey(s), o.Value)
 	case hadValueRow:

@@ -18,6 +18,8 @@ const (
 	// Replies wait for all replicas once the pending values have 1/pendingShare of Config.LargeBytes, as they do
 	// above Config.MaxPendingWrites.
 	pendingShare = 8
+	// bulkPendingShare replaces it while the servers write a bulk transaction, whose turn already delays the next one.
+	bulkPendingShare = 2
 	// minDisks is the number of disks that an acknowledged write needs, and that a replicated journal provides.
 	minDisks = 2
 )
@@ -87,6 +89,7 @@ func (c *Rounds) stageWrite(o *Op, g *commitGroup, v kv.Version) {
 		w.Value = w.NewValue
 	}
 	w.Head, w.Growth, w.Preset = o.Head, o.Growth, cmp.Or(o.Preset, w.Preset)
+	w.Frozen = o.Frozen
 	w.takeDuties(o)
 	c.Hints.Versions.SetHead(&w.Write, o.Found.Version, v)
 	o.Head, o.Value, o.WaitSeq, o.staged, o.group = w.Head, nil, 0, true, g
@@ -156,10 +159,18 @@ func (c *Rounds) checkDurable(w *Op) {
 	if c.Hints.Counts.Used+int64(len(w.Value)) < c.Journal.Budget() {
 		disks += w.Synced.Count()
 	}
-	backlog := s.Pending > c.Config.MaxPendingWrites || s.bytes > c.Config.LargeBytes/pendingShare
+	backlog := s.Pending > c.Config.MaxPendingWrites || s.bytes > c.Work.maxPendingBytes()
 	if disks >= c.countRequiredDisks(w.Partition()) && !backlog && w.Report != wire.ReportVolatile && !w.movesTree {
 		w.releaseGroup()
 	}
+}
+
+// maxPendingBytes returns the size of the pending values above which replies wait for all replicas.
+func (c *Work) maxPendingBytes() int64 {
+	if g := c.bulk.group; g != nil && g.pending > 0 {
+		return c.Config.LargeBytes / bulkPendingShare
+	}
+	return c.Config.LargeBytes / pendingShare
 }
 
 // countRequiredDisks returns the number of disks that an acknowledged record of p needs. If all its replicas are

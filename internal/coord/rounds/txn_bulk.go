@@ -28,11 +28,14 @@ func (c *Txns) hasBulkTurns() bool {
 	return c.Config.ReplicatedJournal || c.Config.ServersOnJournalDisk != 0
 }
 
+// writesBulk reports whether t's run has written the values of a bulk transaction, whether or not it takes turns.
+func (c *Txns) writesBulk(t *Txn) bool { return t.memory.written >= c.Config.MinBulkBytes }
+
 // countWritten adds to the size of the values that t's run has written.
 func (c *Txns) countWritten(t *Txn, bytes int64) {
 	m := &t.memory
 	m.written += bytes
-	if m.bulk || m.written < c.Config.MinBulkBytes || !c.hasBulkTurns() {
+	if m.bulk || !c.writesBulk(t) || !c.hasBulkTurns() {
 		return
 	}
 	if c.involvesOtherKeys(t) && c.request(t).isTransaction() {

@@ -58,11 +58,15 @@ func (c *Journal) Put(key []byte, parts ...[]byte) { c.emit(c.makePut(key, parts
 // A value is long from 1/longValueShare of Config.MaxStepCopyBytes on.
 const longValueShare = 64
 
+// IsLong reports whether a value is worth a buffer of its own in a step of many bytes.
+func (c *Journal) IsLong(value []byte) bool {
+	return len(value) > c.Config.MaxStepCopyBytes/longValueShare
+}
+
 // needsOwnBuffer reports whether a value is long, and the step already has many bytes. Their common buffer would
 // double, and so copy the values of a bulk transaction several times.
 func (c *Journal) needsOwnBuffer(value []byte) bool {
-	limit := c.Config.MaxStepCopyBytes
-	return len(value) > limit/longValueShare && len(c.Effects.JournalBytes) >= limit && !c.deferred.on
+	return c.IsLong(value) && len(c.Effects.JournalBytes) >= c.Config.MaxStepCopyBytes && !c.deferred.on
 }
 
 func (c *Journal) makePut(key []byte, parts ...[]byte) step.JournalOp {
@@ -87,6 +91,11 @@ func (c *Journal) PutValue(key, val []byte) {
 		c.Put(key, val)
 		return
 	}
+	c.PutShared(key, val)
+}
+
+// PutShared writes a row without copying its value, which must not be modified afterwards.
+func (c *Journal) PutShared(key, val []byte) {
 	c.emit(step.JournalOp{Key: c.BytesToJournal(key), Shared: val})
 }
 

@@ -18,7 +18,7 @@ func (r *Router) queueJournalStep() {
 	for _, op := range e.Journal {
 		step.Ops = append(step.Ops, journaldisk.Op{
 			Delete: op.Delete, Large: op.Shared != nil, Key: r.bytes(op.Key), End: r.bytes(op.End),
-			Value: append(bytes.Clone(e.JournalBytes[op.Value.From:op.Value.To]), op.Shared...),
+			Value: append(bytes.Clone(e.JournalBytes[op.Value.From:op.Value.To]), op.Shared...), Shared: op.Shared,
 		})
 		step.Seq = e.JournalSeq
 	}
@@ -97,6 +97,7 @@ func (r *Router) commit(n int) bool {
 	seq := uint64(0)
 	for i := range steps {
 		seq = max(seq, steps[i].Seq)
+		releaseSharedValues(&steps[i])
 	}
 	if seq > 0 && r.member != nil {
 		r.member.propose(steps)
@@ -107,6 +108,18 @@ func (r *Router) commit(n int) bool {
 		r.Step(step.Input{Kind: step.InJournalSynced, Seq: seq})
 	}
 	return seq > 0
+}
+
+// releaseSharedValues checks that the values which the core has passed by reference are unchanged. A real journal
+// copies them only when it commits the step.
+func releaseSharedValues(s *journaldisk.Step) {
+	for i := range s.Ops {
+		op := &s.Ops[i]
+		if op.Shared != nil && !bytes.Equal(op.Shared, op.Value) {
+			panic("sim: the core has changed a value that it shares with the journal")
+		}
+		op.Shared = nil
+	}
 }
 
 // traceJournalOp traces a journal operation on a hint or record.

@@ -189,3 +189,59 @@ func TestRecalledBulkTransactionIsNotPassed(t *testing.T) {
 	s.Router.HoldSync = false
 	s.requireIdle()
 }
+
+// The journal gets the values of a bulk transaction without a copy, whether it has read or set them. Later commands
+// reuse the operations before the commit, and must leave those values alone.
+func TestBulkTransactionSharesItsValues(t *testing.T) {
+	const keys, valueBytes = 4, 10_000
+	s := newHarness(t, lowerBulkSize)
+	value := strings.Repeat("v", valueBytes)
+	for _, line := range formatEach(keys, "set k%d "+value) {
+		s.want("OK", line)
+	}
+	s.Pass(1000)
+	shared := 0
+	s.OnStep = func(e *step.Effects) {
+		for _, op := range e.Journal {
+			shared += len(op.Shared)
+		}
+		if len(e.JournalBytes) >= valueBytes {
+			t.Errorf("a step copies %d bytes to the journal", len(e.JournalBytes))
+		}
+	}
+	s.Router.HoldSync = true
+	s.send(false, append(formatEach(keys, "expire k%d 3600"), "set new "+value)...)
+	s.Pass(step.TickInterval)
+	s.OnStep = nil
+	require.Equal(t, shared, (keys+1)*valueBytes)
+	for _, line := range formatEach(2*keys, "getset k%d "+strings.Repeat("w", valueBytes/2)) {
+		s.startCommand(line)
+		s.Settle()
+	}
+	s.Router.HoldSync = false
+	s.requireIdle()
+	s.want(fmt.Sprint(valueBytes), "strlen new")
+}
+
+// In one container, the journal alone commits a bulk transaction and the small ones behind it, unless its records take
+// much of the memory.
+func TestBulkCommitDoesNotWaitForLocalServers(t *testing.T) {
+	for largeBytes, wantsReplies := range map[int64]bool{4 * bulkBytes: true, bulkBytes: false} {
+		s := newHarness(t, func(c *step.Config) {
+			c.ServersOnJournalDisk, c.MinBulkBytes, c.LargeBytes = 0b111, bulkBytes, largeBytes
+		})
+		for _, srv := range s.Servers {
+			srv.HoldSync = true
+		}
+		bulk := s.send(false, "set a 1", "set large "+strings.Repeat("x", bulkBytes))
+		s.conn++
+		small := s.send(false, "mset b 1 c 1")
+		s.Pass(2 * step.TickInterval)
+		require.Equal(t, s.answers[bulk] != "", wantsReplies)
+		require.Equal(t, s.answers[small] != "", wantsReplies)
+		for _, srv := range s.Servers {
+			srv.HoldSync = false
+		}
+		s.requireIdle()
+	}
+}

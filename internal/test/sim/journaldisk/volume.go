@@ -62,6 +62,7 @@ type Op struct {
 	Large    bool // the core passed the value by reference
 	Key, End string
 	Value    []byte
+	Shared   []byte // the core's buffer of a Large value, which it must not change before the commit
 }
 
 // Read is a request for a row.

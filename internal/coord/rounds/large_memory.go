@@ -28,6 +28,8 @@ type LargeMemory struct {
 	heavy, modest fairQueue
 	// modestCredit is the bytes beyond the reserve that modest waiters get before the next heavy one.
 	modestCredit int64
+	// passed is the bytes of the replies that have passed since the last heavy one in order: see txn_passing.go.
+	passed int64
 
 	largestGrant int64 // only assertions read it
 }
@@ -116,6 +118,7 @@ func (r *LargeMemory) charge(reserved *int64, n int64) bool {
 		r.modestCredit = max(0, r.modestCredit-n)
 	default:
 		r.modestCredit = n
+		r.forgetPassed()
 	}
 	r.setReservation(reserved, n)
 	r.assertFairToClasses(n)

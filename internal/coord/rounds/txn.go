@@ -46,6 +46,7 @@ type LongStats struct {
 	Restarts            [RestartReasons]int
 	Listings, ReadAhead int
 	Postponements       int // see txn_congestion.go
+	Passes              int // see txn_passing.go
 	TicketlessYields    int // the restarts for ReasonKeysWanted of transactions without a ticket
 }
 

@@ -16,7 +16,8 @@ import (
 // replies.
 //
 // A run does not wait while it holds keys that others want. It gives them up, keeps its place in the queue, and is
-// recalled when its memory is free. That needs a transaction that may be overtaken: see Stalls.
+// recalled when its memory is free. That needs a transaction that may be overtaken: see Stalls. Any other one does not
+// wait for clients: see txn_passing.go.
 
 // grantRequest is a transaction's place in Work.grants.
 type grantRequest struct {
@@ -27,6 +28,7 @@ type grantRequest struct {
 	since    int64      // the start of its wait, as Now.Mono; 0 if it does not wait
 	yieldAt  int64      // from when it gives up keys that others want, in monotonic milliseconds
 	refuseAt int64      // see expectUngrantedMemory; in monotonic milliseconds, or 0
+	passes   bool       // see passSlowClients
 	overdue  bool       // see assertKeysGivenUp
 }
 
@@ -123,9 +125,11 @@ func (c *Txns) grantMemory() {
 // earlier.
 func (c *Txns) isDue(t *Txn, earlier *grantPass) bool {
 	modest := t.memory.wanted <= t.memory.limit/modestShare
-	switch {
-	case c.awaitsClients(t, earlier), c.awaitsBulk(t, earlier):
+	switch awaitsClients := c.awaitsClients(t, earlier); {
+	case c.awaitsBulk(t, earlier):
 		return false
+	case awaitsClients:
+		return !earlier.blocked && c.passSlowClients(t)
 	case c.mayBlockAllGranted(t) && c.fitsBudget(t):
 		return true
 	case earlier.blocked:
@@ -209,6 +213,7 @@ func (c *Txns) grant(t *Txn) {
 		c.abort(t, fault.NoTxnMemory, "")
 	default:
 		m.granted, m.wanted = m.wanted, 0
+		c.renewPassing(t)
 		c.RecordMemoryWait(step.TxnBudget, m.request.since)
 		m.request.since, m.request.refuseAt = 0, 0
 	}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -17,8 +18,12 @@ var memoryChecks = []ruleCheck{
 	{"a transaction with a large GET gives up its keys", expireBesideLargeRead, []planted.Bug{"WantedKeysKept"}},
 	{"a transaction with a large SET gives up its keys", expireBesideLargeWrite, nil},
 	{"a transaction locks a congested key first", expireBehindCongestedKey, nil},
-	{"a pipelined transaction keeps its keys", pipelineBehindWaiter, []planted.Bug{"FollowedTransactionYields"}},
-	{"the next pipeline of that client gives them up", repeatPipelineBehindWaiter, nil},
+	{"a pipelined transaction keeps its keys and passes", pipelineBehindWaiter, []planted.Bug{"FollowedTransactionYields"}},
+	{"it passes for a key of its client's next transaction", wantKeyOfNextTransaction, nil},
+	{"passing transactions do not starve a GET", readAmidPassing, nil},
+	{"transactions pass again after a waiter was served", passRepeatedly, nil},
+	{"the next pipeline of that client gives them up", func() error { return repeatPipeline(3 * step.TickInterval) }, nil},
+	{"it does so even if the first has passed at once", func() error { return repeatPipeline(0) }, nil},
 	{"a recalled transaction follows the writes of its watched keys", watchWithoutKeys, nil},
 	{"a recalled transaction gets its memory", recallBesidePipelines, nil},
 	{"a script with a grant does not wait for a deadline", lockKeyOfWaitingTransaction, nil},
@@ -170,16 +175,74 @@ func expireBehindCongestedKey() error {
 }
 
 // pipelineBehindWaiter increments a in a transaction that waits for memory, and then b. No reader may see only the
-// second.
+// second, or wait for the client that leaves its reply unread.
 func pipelineBehindWaiter() error {
 	x := newMemoryWorld(nil)
 	defer x.Close()
 	x.run(excessRead)
 	tags := x.pipeline("incr a ; get file0", "incr b")
-	read := x.run("mget a b")
-	err := cmp.Or(x.check("the waiting transaction", tags[0], ""), x.check("the later INCR", tags[1], "1"))
-	x.finish()
-	return cmp.Or(err, x.check("MGET", read, "[1 1]"))
+	x.Pass(3 * step.TickInterval)
+	return cmp.Or(
+		x.check("the waiting transaction", tags[0], ""),
+		x.check("the later INCR", tags[1], "1"),
+		x.check("MGET", x.run("mget a b"), "[1 1]"))
+}
+
+// wantKeyOfNextTransaction reads a key of a transaction that waits for an earlier one of its pipeline. Until then only
+// that pipeline waits, so it must not pass.
+func wantKeyOfNextTransaction() error {
+	x := newMemoryWorld(nil)
+	defer x.Close()
+	x.run(excessRead)
+	tags := x.pipeline("incr a ; get file0", "incr a ; incr c", "incr a")
+	x.Pass(3 * step.TickInterval)
+	return cmp.Or(x.check("the waiting transaction", tags[0], ""), x.check("the GET", x.run("get c"), "1"))
+}
+
+// sendPassing sends a new client's pipeline that reads a file, and another client's GET of the counter that it locks.
+// It returns the tag of that GET.
+func (x memoryWorld) sendPassing(n int) uint64 {
+	x.pipeline(fmt.Sprintf("incr counter%d ; get file%d", n, n%8), "incr later")
+	return x.pipeline(fmt.Sprint("get counter", n))[0]
+}
+
+// readAmidPassing reads a file while new transactions could pass faster than their clients read the replies.
+func readAmidPassing() error {
+	x := newMemoryWorld(nil)
+	defer x.Close()
+	x.Readers.PieceMillis, x.Readers.Pieces = step.TickInterval, 10
+	x.run(excessRead)
+	read := x.pipeline("get file15")[0]
+	for n := 0; n < 60 && x.answers[read] == ""; n++ {
+		x.sendPassing(n)
+		x.Pass(step.TickInterval)
+	}
+	if x.Router.Vitals().LongRuns.Passes == 0 {
+		return errors.New("no transaction has passed")
+	}
+	return x.check("the GET", read, fmt.Sprint(fileBytes))
+}
+
+// passRepeatedly lets more replies pass than the budget holds. Between them, a GET or a transaction is served in order.
+func passRepeatedly() error {
+	pass := func(waiter string) error {
+		x := newMemoryWorld(nil)
+		defer x.Close()
+		for n := range 6 {
+			x.Readers.PieceMillis = unreadMillis
+			for range 4 {
+				x.run(waiter)
+			}
+			read := x.sendPassing(n)
+			x.Pass(3 * step.TickInterval)
+			if err := x.check(fmt.Sprint("GET ", n), read, "1"); err != nil {
+				return err
+			}
+			x.finish()
+		}
+		return nil
+	}
+	return cmp.Or(pass("get file15"), pass("get file15 ; get a"))
 }
 
 // watchWithoutKeys pipelines two writes while a transaction has given up its keys. The first is to a watched key, and
@@ -287,8 +350,9 @@ func readFieldsBesideFiles() error {
 	return nil
 }
 
-// repeatPipelineBehindWaiter sends a batch job's pipeline twice. Only the first may delay the clients of its keys.
-func repeatPipelineBehindWaiter() error {
+// repeatPipeline sends a batch job's pipeline twice, each time with another client's GET after a pause. Only the first
+// may pass the slow client.
+func repeatPipeline(pauseMillis int64) error {
 	x := newMemoryWorld(nil)
 	defer x.Close()
 	x.conn++
@@ -301,7 +365,9 @@ func repeatPipelineBehindWaiter() error {
 		x.run(excessRead)
 		exec = x.sendFrom(job, "incr k ; get file0")
 		x.sendFrom(job, "incr later")
-		x.Pass(3 * step.TickInterval)
+		if pauseMillis > 0 {
+			x.Pass(pauseMillis)
+		}
 		read = x.run("get k")
 	}
 	return cmp.Or(x.check("the second transaction", exec, ""), x.check("the GET beside it", read, "1"))

@@ -8,7 +8,7 @@ import (
 )
 
 // This file makes a trial's clients read their large replies late, so that transactions wait for memory, give up
-// their keys and postpone them.
+// their keys, postpone them and pass slow clients.
 
 // leaveRepliesUnread starts the mix's first slow reader. No large reply is then read until readSomeReply.
 func (w *serialTrial) leaveRepliesUnread() {
@@ -25,17 +25,18 @@ func (w *serialTrial) readSomeReply() {
 }
 
 // memoryWaits counts the trials after which the core had reached each way around a wait for memory.
-type memoryWaits struct{ postponements, ticketedYields, ticketlessYields int }
+type memoryWaits struct{ postponements, ticketedYields, ticketlessYields, passes int }
 
 func (m *memoryWaits) record(stats rounds.LongStats) {
 	m.postponements += min(1, stats.Postponements)
 	m.ticketedYields += min(1, stats.Restarts[rounds.ReasonKeysWanted]-stats.TicketlessYields)
 	m.ticketlessYields += min(1, stats.TicketlessYields)
+	m.passes += min(1, stats.Passes)
 }
 
 func (m *memoryWaits) requireAll(t *testing.T) {
 	t.Logf("waits for memory: %+v", *m)
-	if min(m.postponements, m.ticketedYields, m.ticketlessYields) == 0 {
+	if min(m.postponements, m.ticketedYields, m.ticketlessYields, m.passes) == 0 {
 		t.Errorf("the histories miss a way around a wait for memory: %+v", *m)
 	}
 }

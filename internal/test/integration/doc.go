@@ -16,6 +16,8 @@
 //   - kill -9 of all processes while only group rows hold acknowledged transactions: TestStoreKilledWithGroupRows
 //   - the leader of three routers is killed, frozen, or partitioned from the followers or the servers:
 //     TestLeaderKilled, TestLeaderFrozen, TestLeaderCutOff, TestLeaderWithoutServers
+//   - the leader, or all three routers, are partitioned from two of five servers: TestLeaderCutOffFromTwoServers,
+//     TestAllRoutersCutOffFromTwoServers
 //   - the leader is killed while producers resend XADD with IDMP: TestResentMessagesAreAddedOnce
 //   - the router or the leader is killed after FUNCTION LOAD, SCRIPT LOAD and SWAPDB:
 //     TestCodeAndSwapsOutliveTheRouter

@@ -37,6 +37,10 @@ func TestStatusWarnsOfClockSkew(t *testing.T) {
 		awaitWarning(fmt.Sprintf("The clock of router %d is 3 hours ahead of", n))
 		ahead[n].Store(int64(-3*time.Hour - time.Minute))
 		awaitWarning(fmt.Sprintf("The clock of router %d is 3 hours behind", n))
+		ahead[n].Store(int64(-4 * time.Second)) //lint:duration a clock offset below the threshold
+		awaitWarning("")
+		ahead[n].Store(int64(6500 * time.Millisecond)) //lint:duration a clock offset above the threshold
+		awaitWarning(fmt.Sprintf("The clock of router %d is 6 seconds ahead of", n))
 		ahead[n].Store(0)
 		awaitWarning("")
 	}

@@ -28,7 +28,7 @@ x-server: &server
     test: ["CMD", "/throttle", "${DS_HEALTH_INTERVAL:-5m}", "/server", "healthcheck"]
     interval: 2s # until the first success; then /throttle waits, because every check starts a process
     timeout: 1h # covers that wait and opening the volume; the request itself times out after 2 s
-    retries: 1
+    retries: 2 # a pause or disk stall of 3 s can fail one check
     start_period: 10s
 
 # DS_REQUIREPASS_FILE names a file of the host, such as ./password. The router finds it under the same name.

@@ -25,7 +25,7 @@ x-router: &router
     test: ["CMD", "/throttle", "${DS_HEALTH_INTERVAL:-5m}", "/router", "healthcheck"]
     interval: 2s
     timeout: 1h
-    retries: 1
+    retries: 2 # a pause or disk stall of 3 s can fail one check
     start_period: 10s
 
 x-settings: &settings

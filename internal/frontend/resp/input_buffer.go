@@ -78,8 +78,8 @@ const maxConsumedBytes = 1 << 20
 // A command keeps a buffer that is longer by at most 1/maxSlackShare of it.
 const maxSlackShare = 16
 
-// yieldsToCommand reports whether a command of this length, which rest bytes follow, may keep the buffer. It must
-// nearly fill the buffer, and releaseConsumed must be certain to replace that.
+// yieldsToCommand reports whether a command may keep the buffer. Its words have this length, and rest bytes follow it.
+// The words must nearly fill the buffer, and releaseConsumed must be certain to replace that.
 func (b *inputBuffer) yieldsToCommand(length, rest int) bool {
 	isBuffered := len(b.unparsed()) >= length
 	return isBuffered && length > maxConsumedBytes && rest <= maxIdleBuffer && cap(b.buf) <= length+length/maxSlackShare

@@ -331,7 +331,7 @@ func (s *Session) execute(result parseResult, b []byte) bool {
 			size = s.parser.pos // an inline command announces no lengths
 		}
 		s.dispatcher.call.inputFollows = s.parser.pos < len(b)
-		s.dispatcher.call.ownsWords = s.input.yieldsToCommand(s.parser.pos, len(b)-s.parser.pos)
+		s.dispatcher.call.ownsWords = s.input.yieldsToCommand(size, len(b)-s.parser.pos)
 		return s.dispatcher.dispatch(s.argv, size)
 	case parseTooLarge:
 		s.dispatcher.handlers.transaction.tx.reject(&s.dispatcher.call, s.parser.limitErrorText(lookup(s.parser.exceeded.name)))

@@ -208,11 +208,7 @@ func (c *call) retainArgv() (argv [][]byte, size int) {
 	if !c.ownsWords {
 		return cloneArgv(c.argv)
 	}
-	for _, word := range c.argv {
-		argv = append(argv, slices.Clip(word))
-		size += len(word)
-	}
-	return argv, size
+	return slices.Clone(c.argv), c.size
 }
 
 // cloneArgv copies a command's words into one buffer, and returns them with their total length.

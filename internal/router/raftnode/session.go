@@ -27,8 +27,8 @@ const (
 	queueLength = 1024
 	// maxControlBytes is how much may wait for the control connection.
 	maxControlBytes = 1 << 20
-	// maxDirectBytes is the largest append that is sent while the state machine waits. A full chunk exceeds it, so a
-	// large step does not delay the leader's own write and its ReadIndex rounds.
+	// maxDirectBytes is the largest append that is sent while the state machine waits. A full chunk exceeds it by its
+	// header, so a large step does not delay the leader's own write and its ReadIndex rounds.
 	maxDirectBytes = raftcore.MaxChunkBytes
 )
 

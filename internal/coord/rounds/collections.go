@@ -176,7 +176,7 @@ func (o *Op) borrowValue(value []byte) {
 	o.borrowsValue, o.readBuffer, o.ReadValue = true, o.ReadValue, value
 }
 
-// returnValue undoes borrowValue, if that was called.
+// returnValue forgets o.ReadValue if that must not be reused, and restores the buffer that it has displaced, if any.
 func (o *Op) returnValue() {
 	if o.borrowsValue {
 		o.borrowsValue, o.readBuffer, o.ReadValue = false, nil, o.readBuffer

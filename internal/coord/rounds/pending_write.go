@@ -18,7 +18,7 @@ const (
 	// Replies wait for all replicas once the pending values have 1/pendingShare of Config.LargeBytes, as they do
 	// above Config.MaxPendingWrites.
 	pendingShare = 8
-	// bulkPendingShare replaces it while the servers write a bulk transaction, whose turn already delays the next one.
+	// bulkPendingShare replaces it during the turn of a bulk transaction, which already delays the next one.
 	bulkPendingShare = 2
 	// minDisks is the number of disks that an acknowledged write needs, and that a replicated journal provides.
 	minDisks = 2
@@ -167,7 +167,7 @@ func (c *Rounds) checkDurable(w *Op) {
 
 // maxPendingBytes returns the size of the pending values above which replies wait for all replicas.
 func (c *Work) maxPendingBytes() int64 {
-	if g := c.bulk.group; g != nil && g.pending > 0 {
+	if c.bulkHasTurn() {
 		return c.Config.LargeBytes / bulkPendingShare
 	}
 	return c.Config.LargeBytes / pendingShare

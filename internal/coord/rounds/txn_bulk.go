@@ -67,16 +67,21 @@ func (c *Work) endBulkTurn(g *commitGroup) {
 	}
 }
 
-// followsBulk reports whether the latest bulk transaction still has its turn, or the commit group that has waited for
-// it is still open.
-func (c *Work) followsBulk() bool {
-	g, open := c.bulk.group, c.Commits.open
+// bulkHasTurn reports whether the latest bulk transaction still has its turn.
+func (c *Work) bulkHasTurn() bool {
+	g := c.bulk.group
 	if g == nil {
 		return false
 	}
 	hasHints := g.pending > 0 || c.bulk.endSeq > c.Journal.Synced
-	hasTurn := g.unanswered() || hasHints && c.Time.MonoMillis < c.bulk.endsBy
-	return hasTurn || open != nil && open.number == g.number+1
+	return g.unanswered() || hasHints && c.Time.MonoMillis < c.bulk.endsBy
+}
+
+// followsBulk reports whether the latest bulk transaction still has its turn, or the commit group that has waited for
+// it is still open.
+func (c *Work) followsBulk() bool {
+	g, open := c.bulk.group, c.Commits.open
+	return c.bulkHasTurn() || g != nil && open != nil && open.number == g.number+1
 }
 
 // mustQueueAsBulk reports whether t needs a grant because others wait for its keys, or another bulk transaction is

@@ -65,13 +65,9 @@ func (q *fairQueue) pop() *memoryWaiter {
 	return q.removeAt(0)
 }
 
-// remove removes and returns the waiter for a reservation, or returns nil if there is none.
-func (q *fairQueue) remove(reserved *int64) *memoryWaiter {
-	i := slices.IndexFunc(q.waiters, func(w *memoryWaiter) bool { return w.reserved == reserved })
-	if i < 0 {
-		return nil
-	}
-	return q.removeAt(i)
+// indexOf returns the index of the waiter for a reservation, or -1.
+func (q *fairQueue) indexOf(reserved *int64) int {
+	return slices.IndexFunc(q.waiters, func(w *memoryWaiter) bool { return w.reserved == reserved })
 }
 
 func (q *fairQueue) removeAt(i int) *memoryWaiter {

@@ -28,8 +28,6 @@ type LargeMemory struct {
 	heavy, modest fairQueue
 	// modestCredit is the bytes beyond the reserve that modest waiters get before the next heavy one.
 	modestCredit int64
-	// passed is the bytes of the replies that have passed since the last heavy one in order: see txn_passing.go.
-	passed int64
 
 	largestGrant int64 // only assertions read it
 }
@@ -118,7 +116,6 @@ func (r *LargeMemory) charge(reserved *int64, n int64) bool {
 		r.modestCredit = max(0, r.modestCredit-n)
 	default:
 		r.modestCredit = n
-		r.forgetPassed()
 	}
 	r.setReservation(reserved, n)
 	r.assertFairToClasses(n)
@@ -164,14 +161,40 @@ func (r *LargeMemory) enqueue(client step.ConnID, reserved *int64, needs func() 
 	r.queueFor(n).push(w, n)
 }
 
-// exempt resumes the waiter for this reservation, if there is one, without granting it memory.
-func (r *LargeMemory) exempt(reserved *int64) {
+// findWaiter returns the queue in which a reservation waits, or nil, and its index there.
+func (r *LargeMemory) findWaiter(reserved *int64) (*fairQueue, int) {
 	for _, q := range []*fairQueue{&r.modest, &r.heavy} {
-		if w := q.remove(reserved); w != nil {
-			w.resume()
-			return
+		if i := q.indexOf(reserved); i >= 0 {
+			return q, i
 		}
 	}
+	return nil, 0
+}
+
+// exempt resumes the waiter for this reservation, if there is one, without granting it memory.
+func (r *LargeMemory) exempt(reserved *int64) {
+	if q, i := r.findWaiter(reserved); q != nil {
+		q.removeAt(i).resume()
+	}
+}
+
+// needsAhead returns the bytes of a queued reservation, and whether they would fit if no reply were unsent.
+func (r *LargeMemory) needsAhead(reserved *int64) (bytes int64, fits bool) {
+	q, i := r.findWaiter(reserved)
+	if q == nil {
+		return 0, false
+	}
+	bytes, others := q.waiters[i].needs(), r.Used-r.Handed
+	return bytes, others == 0 || others+bytes <= r.available()
+}
+
+// admitAhead grants a queued reservation out of order, after needsAhead.
+func (r *LargeMemory) admitAhead(reserved *int64) {
+	q, i := r.findWaiter(reserved)
+	w := q.removeAt(i)
+	r.setReservation(reserved, w.needs())
+	r.base.RecordMemoryWait(r.budget, w.since)
+	w.resume()
 }
 
 // Waiting returns the number of queued reservations.

@@ -46,7 +46,8 @@ type LongStats struct {
 	Restarts            [RestartReasons]int
 	Listings, ReadAhead int
 	Postponements       int // see txn_congestion.go
-	Passes              int // see txn_passing.go
+	PassedTxns          int // see txn_passing.go
+	PassedRounds        int // likewise
 	TicketlessYields    int // the restarts for ReasonKeysWanted of transactions without a ticket
 }
 

@@ -16,8 +16,8 @@ import (
 // replies.
 //
 // A run does not wait while it holds keys that others want. It gives them up, keeps its place in the queue, and is
-// recalled when its memory is free. That needs a transaction that may be overtaken: see Stalls. Any other one does not
-// wait for clients: see txn_passing.go.
+// recalled when its memory is free. That needs a transaction that may be overtaken: see Stalls. Any other one may pass
+// slow clients instead: see txn_passing.go.
 
 // grantRequest is a transaction's place in Work.grants.
 type grantRequest struct {
@@ -28,7 +28,6 @@ type grantRequest struct {
 	since    int64      // the start of its wait, as Now.Mono; 0 if it does not wait
 	yieldAt  int64      // from when it gives up keys that others want, in monotonic milliseconds
 	refuseAt int64      // see expectUngrantedMemory; in monotonic milliseconds, or 0
-	passes   bool       // see passSlowClients
 	overdue  bool       // see assertKeysGivenUp
 }
 
@@ -213,7 +212,6 @@ func (c *Txns) grant(t *Txn) {
 		c.abort(t, fault.NoTxnMemory, "")
 	default:
 		m.granted, m.wanted = m.wanted, 0
-		c.renewPassing(t)
 		c.RecordMemoryWait(step.TxnBudget, m.request.since)
 		m.request.since, m.request.refuseAt = 0, 0
 	}

@@ -1,32 +1,82 @@
 package rounds
 
-// A transaction cannot give up its keys once a later request of its client has started. If it waited until other
-// clients have read their replies, all who want those keys would wait for the slowest download. So it passes the
-// waiters for large values, and its reply counts against the budget for transactions as far as it exceeds theirs.
+// A transaction cannot give up its keys once a later request of its client has started, or while it is still queued for
+// one of them. Nor can the attempt of a blocked client. If it waited until clients have read their replies, all who
+// want those keys would wait for the slowest download. So it passes the waiters for large values, and so does a round
+// that it is queued behind.
 //
-// Passing starves nobody. The client's next transactions run one at a time, and so can give up their keys. And once the
-// replies that have passed add up to the budget for large values, no further transaction passes until a waiter has
-// been served in order.
+// The frontend holds a reply that has passed in a separate budget, so no waiter waits for that reply to be read.
+// Nothing passes while that budget lacks room (step.Effects.ReplyRoom). To spare it, the next transactions of a client
+// that has passed run one at a time, and so can give up their keys.
 
 // passSlowClients reports whether t, which would wait for clients, gets its grant now. If so, it records that.
 func (c *Txns) passSlowClients(t *Txn) bool {
-	m, large := &t.memory, &c.Work.Memory
-	hasAllowance := m.request.passes || large.passed < large.Limit
-	if !hasAllowance || !c.mustKeepWantedKeys(t) || !c.fitsBudget(t) {
+	m, r := &t.memory, c.request(t)
+	keepsKeys := t.awaitsMemory() && c.involvesOtherKeys(t) && !c.Work.Stalls.mayArriveLater(r)
+	if !keepsKeys || !c.delaysOtherClient(t, map[*Txn]bool{}) {
 		return false
 	}
-	m.request.passes = true
-	large.countPassed((m.wanted - m.granted) / (1 + replyCopies))
-	c.Work.Stalls.recordGrantWait(c.request(t), c.Time.MonoMillis)
-	c.Stats.Passes++
+	if m.estimateReply(m.wanted) > c.replyRoomFor(t) || !c.fitsBudget(t) {
+		return false
+	}
+	if !r.hasPassed {
+		c.Stats.PassedTxns++
+	}
+	r.hasPassed = true
+	c.Work.Stalls.recordGrantWait(r, c.Time.MonoMillis)
 	return true
 }
 
-// mustKeepWantedKeys reports whether t is a client's transaction that cannot give up the keys that others want.
-func (c *Txns) mustKeepWantedKeys(t *Txn) bool {
-	r := c.request(t)
-	keepsKeys := t.awaitsMemory() && r.isTransaction() && !c.Work.Stalls.mayArriveLater(r)
-	return keepsKeys && c.delaysOtherClient(t, map[*Txn]bool{})
+// estimateReply returns about the longest reply that the current run can build with a grant of this size.
+func (m *txnMemory) estimateReply(grant int64) int64 {
+	return max(0, grant-writeCopies*m.written) / (1 + replyCopies)
+}
+
+// replyRoomFor returns the room for replies that the other passing transactions leave to t, which may be nil.
+func (c *Txns) replyRoomFor(t *Txn) int64 {
+	room := c.Effects.ReplyRoom
+	for _, other := range c.Work.grants {
+		if other != t && c.request(other).hasPassed {
+			room -= other.memory.estimateReply(other.memory.granted)
+		}
+	}
+	return room
+}
+
+// PassBlockingRounds gives large memory to the waiting rounds behind which a transaction delays other clients. Call it
+// at each tick.
+func (c *Txns) PassBlockingRounds() {
+	if c.Work.Memory.Waiting() == 0 {
+		return
+	}
+	room := c.replyRoomFor(nil)
+	var blocking []*Op
+	c.Work.Ops.Each(func(o *Op) {
+		switch {
+		case o.Phase == PhaseMemory && c.blocksOtherKeys(o):
+			blocking = append(blocking, o)
+		case o.hasPassed:
+			room -= o.Charged
+		}
+	})
+	for _, o := range blocking {
+		if bytes, fits := c.Work.Memory.needsAhead(&o.Charged); fits && bytes <= room {
+			o.hasPassed = true
+			room -= bytes
+			c.Stats.PassedRounds++
+			c.Work.Memory.admitAhead(&o.Charged)
+		}
+	}
+}
+
+// blocksOtherKeys reports whether a transaction is queued behind o, and delays another client meanwhile.
+func (c *Txns) blocksOtherKeys(o *Op) bool {
+	for r := o.Pending.First; r != nil; r = r.Next {
+		if r.Origin == FromLock && r.Txn.active() && c.delaysOtherClient(r.Txn, map[*Txn]bool{}) {
+			return true
+		}
+	}
+	return false
 }
 
 // delaysOtherClient reports whether another client waits for a key of t, or of a later transaction of t's client that
@@ -34,7 +84,7 @@ func (c *Txns) mustKeepWantedKeys(t *Txn) bool {
 func (c *Txns) delaysOtherClient(t *Txn, visited map[*Txn]bool) bool {
 	visited[t] = true
 	keys := t.Keys
-	if t.long != nil {
+	if t.inLongRun() {
 		keys = t.long.awaited
 	}
 	for _, h := range keys {
@@ -53,14 +103,3 @@ func (c *Txns) delaysOtherClient(t *Txn, visited map[*Txn]bool) bool {
 	}
 	return false
 }
-
-// renewPassing is called when t gets a grant. If it has waited for its turn, others may pass again.
-func (c *Txns) renewPassing(t *Txn) {
-	if request := &t.memory.request; request.turn.state == turnReached && !request.passes {
-		c.Work.Memory.forgetPassed()
-	}
-}
-
-func (r *LargeMemory) countPassed(n int64) { r.passed += n }
-
-func (r *LargeMemory) forgetPassed() { r.passed = 0 }

@@ -52,7 +52,7 @@ func TestLongSlicesStayReserved(t *testing.T) {
 		slice := step.Reply{Code: command.Array, N: 1, Tag: r.s.RequestSlice(nil)[0].Tag}
 		slice.Value = (&command.Reply{Kind: command.Bulk, Bytes: []byte(value)}).Append(nil)
 		reserved := r.s.Complete(&slice, slice.Value)
-		if shared := r.s.SharedValues(); len(shared) != 1 || !shared[0].Reserved || len(shared[0].Value) != reserved || reserved < len(value) {
+		if shared := r.s.SharedValues(); len(shared) != 1 || shared[0].Budget != CoreBudget || len(shared[0].Value) != reserved || reserved < len(value) {
 			t.Errorf("slice %d keeps %d bytes reserved in %d values", i, reserved, len(shared))
 		}
 		r.collect()

@@ -53,10 +53,21 @@ type slot struct {
 // SharedValue is a large value or a long message payload. It is not copied into Out, but sent
 // between its bytes.
 type SharedValue struct {
-	At       int // offset in Out at which the value is inserted
-	Value    []byte
-	Reserved bool // the value still counts against the core's memory budget; see Session.Complete
+	At     int // offset in Out at which the value is inserted
+	Value  []byte
+	Budget Budget
 }
+
+// Budget is the memory that a SharedValue counts against. A value that goes to several clients counts against the last
+// of theirs in this list.
+type Budget uint8
+
+// The budgets of shared values.
+const (
+	ReplyBudget  Budget = iota // as all other replies
+	PassedBudget               // see step.Reply.Passed
+	CoreBudget                 // see Session.Complete
+)
 
 const initialSlots = 16
 
@@ -110,7 +121,7 @@ func (q *replyQueue) drainFinished() {
 			return
 		}
 		q.out = append(q.out, next.buf...)
-		q.appendShared(next.shared, false)
+		q.appendShared(next.shared, ReplyBudget)
 		q.queuedBytes -= len(next.buf) + len(next.shared)
 		q.putBuffer(next.buf)
 		q.pop()
@@ -118,9 +129,9 @@ func (q *replyQueue) drainFinished() {
 }
 
 // appendShared adds value and a line terminator to the output without copying value. It ignores nil.
-func (q *replyQueue) appendShared(value []byte, reserved bool) {
+func (q *replyQueue) appendShared(value []byte, budget Budget) {
 	if value != nil {
-		q.shared = append(q.shared, SharedValue{len(q.out), value, reserved})
+		q.shared = append(q.shared, SharedValue{len(q.out), value, budget})
 		q.out = append(q.out, "\r\n"...)
 	}
 }

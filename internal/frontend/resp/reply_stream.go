@@ -70,7 +70,7 @@ func (s *Session) completeSlice(seq uint64, res response) (reserved int) {
 	var shared []byte
 	if res.isLong() {
 		q.out, shared = res.splitLong(q.out, appendElements(res.newBuffer(), st.kind, res.body, sl.resp3))
-		q.appendShared(shared, true)
+		q.appendShared(shared, CoreBudget)
 	} else {
 		q.out = appendElements(q.out, st.kind, res.body, sl.resp3)
 	}

@@ -1,6 +1,10 @@
 package respserver
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/distributedstorage/ds/internal/frontend/resp"
+)
 
 // sharedValues reference-counts the large values and messages that are sent to clients without copying. A
 // value that is sent to several clients is in memory once, and is charged once.
@@ -25,14 +29,14 @@ type valueKey struct {
 
 type sharedValue struct {
 	refs   int
-	counts bool // the core also counts it, until Engine.Freed is called
+	budget resp.Budget // the core counts one of resp.CoreBudget until Engine.Freed is called
 }
 
 func keyOf(b []byte) valueKey { return valueKey{&b[0], len(b)} }
 
-// acquire records that b is being sent to a client. If counts is set, the core has charged b once per
-// client, and acquire refunds the duplicates.
-func (v *sharedValues) acquire(b []byte, counts bool) {
+// acquire records that b is being sent to a client. With resp.CoreBudget, the core has charged b once
+// per client, and acquire refunds the duplicates.
+func (v *sharedValues) acquire(b []byte, budget resp.Budget) {
 	v.mu.Lock()
 	h := v.mu.held[keyOf(b)]
 	if h == nil {
@@ -41,10 +45,11 @@ func (v *sharedValues) acquire(b []byte, counts bool) {
 		v.budget.used.Add(int64(len(b)))
 	}
 	h.refs++
-	again := counts && h.counts
-	if counts && !again {
-		h.counts = true
-		v.budget.lent.Add(int64(len(b)))
+	again := budget == resp.CoreBudget && h.budget == resp.CoreBudget
+	if budget > h.budget {
+		v.budget.countAgainst(budget, int64(len(b)))
+		v.budget.countAgainst(h.budget, -int64(len(b)))
+		h.budget = budget
 	}
 	v.mu.Unlock()
 	if again {
@@ -61,12 +66,10 @@ func (v *sharedValues) release(b []byte) {
 	if last {
 		delete(v.mu.held, keyOf(b))
 		v.budget.used.Add(-int64(len(b)))
-		if h.counts {
-			v.budget.lent.Add(-int64(len(b)))
-		}
+		v.budget.countAgainst(h.budget, -int64(len(b)))
 	}
 	v.mu.Unlock()
-	if last && h.counts {
+	if last && h.budget == resp.CoreBudget {
 		v.freed(len(b))
 	}
 }

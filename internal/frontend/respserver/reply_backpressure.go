@@ -1,6 +1,10 @@
 package respserver
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"github.com/distributedstorage/ds/internal/frontend/resp"
+)
 
 // replyBudget applies backpressure to replies. It limits the bytes of replies that are expected from the
 // core or not yet read by clients, over all connections.
@@ -18,6 +22,7 @@ type replyBudget struct {
 
 	lendable int64        // bytes of large values that the core lends; any more must wait
 	lent     atomic.Int64 // the part of used that the core counts as lent
+	passed   atomic.Int64 // the part of used that has passed the core's queue; it may reach lendable too
 }
 
 func (a *replyBudget) init(cfg *Config) {
@@ -26,12 +31,27 @@ func (a *replyBudget) init(cfg *Config) {
 	a.hard = a.limit + a.lendable + a.longest // one reply may exceed both
 }
 
+// countAgainst adds to the part of used that belongs to another budget.
+func (a *replyBudget) countAgainst(budget resp.Budget, bytes int64) {
+	switch budget {
+	case resp.CoreBudget:
+		a.lent.Add(bytes)
+	case resp.PassedBudget:
+		a.passed.Add(bytes)
+	}
+}
+
+// exceedsHardLimit reports whether clients must be disconnected.
+func (a *replyBudget) exceedsHardLimit() bool { return a.used.Load()-a.passed.Load() > a.hard }
+
 // shareDivisor limits a connection to this fraction of the unused budget.
 const shareDivisor = 16
 
-// unused returns what used leaves of the limit. Lent values count against the core's budget instead, or two slow
+// unused returns what used leaves of the limit. Lent and passed values have their own budgets, or two slow
 // downloads would shrink every client's pipeline to exemptBytes.
-func (a *replyBudget) unused(used int64) int64 { return a.limit - used + a.lent.Load() }
+func (a *replyBudget) unused(used int64) int64 {
+	return a.limit - used + a.lent.Load() + a.passed.Load()
+}
 
 // share returns how many bytes of replies a connection may hold now.
 func (a *replyBudget) share() int64 { return max(exemptBytes, a.unused(a.used.Load())/shareDivisor) }
@@ -94,6 +114,13 @@ func (a *replyBudget) overHalf() bool { return a.unused(a.used.Load()) < a.limit
 
 // isNearlyFull reports whether more than three quarters of the budget are used.
 func (a *replyBudget) isNearlyFull() bool { return a.unused(a.used.Load()) < a.limit/4 }
+
+// ReplyRoom returns the value for step.Effects.ReplyRoom. A passed reply that waits behind an earlier one counts against
+// the limit instead, so any excess over that is subtracted too.
+func (s *Server) ReplyRoom() int64 {
+	a := &s.replies
+	return a.lendable - a.passed.Load() + min(0, a.unused(a.used.Load()))
+}
 
 // isMostlyLent reports whether clients hold so much of the core's budget that a large value may have to wait for them.
 func (a *replyBudget) isMostlyLent() bool { return a.lent.Load() > a.lendable/4*3 }

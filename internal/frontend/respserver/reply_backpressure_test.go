@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/frontend/resp"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -34,11 +35,33 @@ func TestLentValuesDoNotShrinkShares(t *testing.T) {
 	var v sharedValues
 	v.init(&a, func(int) {})
 	for range 2 {
-		v.acquire(make([]byte, limit/2), true)
+		v.acquire(make([]byte, limit/2), resp.CoreBudget)
 	}
 	require.Equal(t, a.share(), limit/shareDivisor)
 	require.Equal(t, a.raiseCharge(0, limit), limit/shareDivisor)
 	require.Equal(t, a.retainedCharge(limit), busyCharge)
+}
+
+// Values that have passed the core's queue use up their own room. They shrink no window, and cost no client its
+// connection.
+func TestPassedValuesHaveTheirOwnRoom(t *testing.T) {
+	const limit, lendable = 4 << 20, 16 << 20
+	s := &Server{replies: replyBudget{limit: limit, lendable: lendable, hard: limit}}
+	s.values.init(&s.replies, func(int) {})
+	value := make([]byte, lendable/2)
+	s.values.acquire(value, resp.PassedBudget)
+	require.Equal(t, s.ReplyRoom(), lendable/2)
+	require.Equal(t, s.replies.share(), limit/shareDivisor)
+	require.Equal(t, s.replies.exceedsHardLimit(), false)
+
+	s.values.acquire(value, resp.CoreBudget) // the core lends it to another client
+	require.Equal(t, s.ReplyRoom(), lendable)
+	s.values.release(value)
+	s.values.release(value)
+	require.Equal(t, s.replies.share(), limit/shareDivisor)
+
+	s.values.acquire(value, resp.ReplyBudget) // it has waited behind an earlier reply
+	require.Equal(t, s.ReplyRoom(), lendable-(int64(len(value))-limit))
 }
 
 func TestReplyBudgetNextCharge(t *testing.T) {

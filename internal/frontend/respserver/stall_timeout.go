@@ -117,7 +117,7 @@ func (c *Conn) awaitsRouterLocked() bool {
 // enforceReplyLimit enforces the reply budget's hard limit. It disconnects stalled clients first, and
 // otherwise those that hold the most.
 func (s *Server) enforceReplyLimit() {
-	if s.replies.used.Load() <= s.replies.hard || !s.stalls.TryLock() {
+	if !s.replies.exceedsHardLimit() || !s.stalls.TryLock() {
 		return
 	}
 	defer s.stalls.Unlock()
@@ -138,7 +138,7 @@ func (s *Server) enforceReplyLimit() {
 	}
 	slices.SortFunc(list, func(a, b holder) int { return cmp.Compare(b.rank, a.rank) })
 	for _, c := range list {
-		if s.replies.used.Load() <= s.replies.hard {
+		if !s.replies.exceedsHardLimit() {
 			return
 		}
 		c.close(reasonLargestHolder)

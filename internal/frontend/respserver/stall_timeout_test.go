@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/frontend/resp"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -75,9 +76,9 @@ func TestValuesCountOnce(t *testing.T) {
 	v.init(&a, func(n int) { freed += n })
 	value := make([]byte, 1000)
 	for range 3 {
-		v.acquire(value, true)
+		v.acquire(value, resp.CoreBudget)
 	}
-	v.acquire(value[:10], true) // a different value, although it has the same address
+	v.acquire(value[:10], resp.CoreBudget) // a different value, although it has the same address
 	if a.used.Load() != 1010 || a.lent.Load() != 1010 || freed != 2000 {
 		t.Errorf("%d bytes are used, %d lent, %d freed", a.used.Load(), a.lent.Load(), freed)
 	}

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -21,7 +20,8 @@ var memoryChecks = []ruleCheck{
 	{"a pipelined transaction keeps its keys and passes", pipelineBehindWaiter, []planted.Bug{"FollowedTransactionYields"}},
 	{"it passes for a key of its client's next transaction", wantKeyOfNextTransaction, nil},
 	{"passing transactions do not starve a GET", readAmidPassing, nil},
-	{"transactions pass again after a waiter was served", passRepeatedly, nil},
+	{"replies pass while the frontend has room for them", passUpToReplyRoom, nil},
+	{"a GET passes if a transaction waits behind it", congestKeyAfterJoining, nil},
 	{"the next pipeline of that client gives them up", func() error { return repeatPipeline(3 * step.TickInterval) }, nil},
 	{"it does so even if the first has passed at once", func() error { return repeatPipeline(0) }, nil},
 	{"a recalled transaction follows the writes of its watched keys", watchWithoutKeys, nil},
@@ -206,43 +206,78 @@ func (x memoryWorld) sendPassing(n int) uint64 {
 	return x.pipeline(fmt.Sprint("get counter", n))[0]
 }
 
-// readAmidPassing reads a file while new transactions could pass faster than their clients read the replies.
+// readAmidPassing queues the GETs of eight files, while new transactions pass and their clients read slowly. The GETs
+// may take only a little longer than without those.
 func readAmidPassing() error {
-	x := newMemoryWorld(nil)
-	defer x.Close()
-	x.Readers.PieceMillis, x.Readers.Pieces = step.TickInterval, 10
-	x.run(excessRead)
-	read := x.pipeline("get file15")[0]
-	for n := 0; n < 60 && x.answers[read] == ""; n++ {
-		x.sendPassing(n)
-		x.Pass(step.TickInterval)
-	}
-	if x.Router.Vitals().LongRuns.Passes == 0 {
-		return errors.New("no transaction has passed")
-	}
-	return x.check("the GET", read, fmt.Sprint(fileBytes))
-}
-
-// passRepeatedly lets more replies pass than the budget holds. Between them, a GET or a transaction is served in order.
-func passRepeatedly() error {
-	pass := func(waiter string) error {
+	countTicks := func(withPassing bool) (ticks, passed int) {
 		x := newMemoryWorld(nil)
 		defer x.Close()
-		for n := range 6 {
-			x.Readers.PieceMillis = unreadMillis
-			for range 4 {
-				x.run(waiter)
+		x.Readers.PieceMillis, x.Readers.Pieces = step.TickInterval, 10
+		x.run(excessRead)
+		var reads []uint64
+		for _, line := range formatEach(memoryFiles, "get file%d")[8:] {
+			reads = append(reads, x.pipeline(line)...)
+		}
+		for ; ticks < 200 && x.countReplies(reads) < len(reads); ticks++ {
+			if withPassing {
+				x.sendPassing(ticks)
 			}
-			read := x.sendPassing(n)
+			x.Pass(step.TickInterval)
+		}
+		return ticks, x.Router.Vitals().LongRuns.PassedTxns
+	}
+	alone, _ := countTicks(false)
+	if ticks, passed := countTicks(true); passed == 0 || ticks > 2*alone {
+		return fmt.Errorf("the GETs take %d ticks instead of %d, while %d transactions pass", ticks, alone, passed)
+	}
+	return nil
+}
+
+// passUpToReplyRoom lets transactions and rounds pass while no client reads. Their replies must fit into the room that
+// the frontend has. More pass once they are read, although the earlier replies are still unread.
+func passUpToReplyRoom() error {
+	pass := func(send func(memoryWorld, int) uint64) error {
+		x := newMemoryWorld(nil)
+		defer x.Close()
+		x.run(excessRead)
+		var reads []uint64
+		for n := range 8 {
+			reads = append(reads, send(x, n))
+		}
+		x.Pass(3 * step.TickInterval)
+		if n, room := x.countReplies(reads), x.Router.countReplyRoom(); n == 0 || n == len(reads) || room < 0 {
+			return fmt.Errorf("%d replies have passed, and leave room for %d bytes", n, room)
+		}
+		for range 3 {
+			for len(x.Router.unread) > 1 {
+				x.Router.readPiece(1)
+			}
 			x.Pass(3 * step.TickInterval)
-			if err := x.check(fmt.Sprint("GET ", n), read, "1"); err != nil {
-				return err
-			}
-			x.finish()
+		}
+		if n := x.countReplies(reads); n < len(reads) {
+			return fmt.Errorf("only %d replies have passed", n)
 		}
 		return nil
 	}
-	return cmp.Or(pass("get file15"), pass("get file15 ; get a"))
+	return cmp.Or(pass(memoryWorld.sendPassing), pass(memoryWorld.sendBehindDownload))
+}
+
+// sendBehindDownload is sendPassing for a transaction that queues behind a GET of the file.
+func (x memoryWorld) sendBehindDownload(n int) uint64 {
+	x.pipeline(fmt.Sprint("get file", n), fmt.Sprintf("incr counter%d ; strlen file%[1]d", n))
+	return x.pipeline(fmt.Sprint("get counter", n))[0]
+}
+
+// congestKeyAfterJoining queues a transaction behind a GET that has yet to learn that its value is large. That GET
+// passes only once another client wants the transaction's other key.
+func congestKeyAfterJoining() error {
+	x := newMemoryWorld(nil)
+	defer x.Close()
+	x.run(excessRead)
+	x.conn++
+	download := x.sendFrom(x.conn, "get file0")
+	x.run("incr a ; strlen file0")
+	return cmp.Or(x.check("the download", download, ""), x.check("the GET", x.run("get a"), "1"))
 }
 
 // watchWithoutKeys pipelines two writes while a transaction has given up its keys. The first is to a watched key, and

@@ -195,6 +195,7 @@ func (r *Router) Step(in ...step.Input) {
 	}
 	r.stepped = r.w.now.Mono / 1e6
 	r.effects.ClientBytes = r.stepped / 1000 % 2 * r.w.Config.TotalBytes // every other second, nothing is free
+	r.effects.ReplyRoom = r.countReplyRoom()
 	r.effects.Libraries, r.effects.Routers = r.w.Libraries, r.w.RouterLevels
 	if r.w.Feed != nil {
 		in = r.w.Feed.AppendRequest(r, slices.Clip(in))
@@ -267,7 +268,7 @@ func (r *Router) applyEffects() {
 		body := e.Bytes[rp.Bytes.From:rp.Bytes.To]
 		if rp.Value != nil {
 			body = rp.Value
-			r.lendReply(int64(len(body)))
+			r.lendReply(int64(len(body)), rp.Passed)
 		}
 		if r.OnReply != nil && !isReaderConn(rp.Conn) {
 			r.OnReply(rp, body)

@@ -25,18 +25,19 @@ func (w *serialTrial) readSomeReply() {
 }
 
 // memoryWaits counts the trials after which the core had reached each way around a wait for memory.
-type memoryWaits struct{ postponements, ticketedYields, ticketlessYields, passes int }
+type memoryWaits struct{ postponements, ticketedYields, ticketlessYields, passedTxns, passedRounds int }
 
 func (m *memoryWaits) record(stats rounds.LongStats) {
 	m.postponements += min(1, stats.Postponements)
 	m.ticketedYields += min(1, stats.Restarts[rounds.ReasonKeysWanted]-stats.TicketlessYields)
 	m.ticketlessYields += min(1, stats.TicketlessYields)
-	m.passes += min(1, stats.Passes)
+	m.passedTxns += min(1, stats.PassedTxns)
+	m.passedRounds += min(1, stats.PassedRounds)
 }
 
 func (m *memoryWaits) requireAll(t *testing.T) {
 	t.Logf("waits for memory: %+v", *m)
-	if min(m.postponements, m.ticketedYields, m.ticketlessYields, m.passes) == 0 {
+	if min(m.postponements, m.ticketedYields, m.ticketlessYields, m.passedTxns, m.passedRounds) == 0 {
 		t.Errorf("the histories miss a way around a wait for memory: %+v", *m)
 	}
 }

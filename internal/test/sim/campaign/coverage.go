@@ -108,7 +108,8 @@ const (
 	stateKeysPostponed
 	stateTicketedYield
 	stateTicketlessYield
-	stateSlowClientsPassed
+	stateTransactionPassed
+	stateRoundPassed
 	stateJournalDiskFull
 	stateListedMany
 	stateListedPart
@@ -285,7 +286,8 @@ var StateNames = [states]string{
 	stateKeysPostponed:         "memory: a transaction locked a congested key before its others",
 	stateTicketedYield:         "memory: a transaction with a ticket gave up its keys",
 	stateTicketlessYield:       "memory: a transaction without a ticket gave up its keys",
-	stateSlowClientsPassed:     "memory: a transaction that must keep its keys passed slow clients",
+	stateTransactionPassed:     "memory: a transaction that must keep its keys passed slow clients",
+	stateRoundPassed:           "memory: a round that blocked such a transaction passed slow clients",
 	stateJournalDiskFull:       "the journal's disk was full",
 	stateListedMany:            "a scan returned more than one key",
 	stateListedPart:            "a scan stopped within a partition and returned a cursor",

@@ -80,8 +80,10 @@ func (r *LargeMemory) fitsLimit(n int64) bool {
 // clients that do not read, so none of them can block the queue.
 func (r *LargeMemory) admitsAnySize() bool {
 	reserved := r.Used - r.Handed
-	return reserved == r.modestReserved && reserved <= r.Reserve() && r.Handed <= r.Limit/4*3
+	return reserved == r.modestReserved && reserved <= r.Reserve() && !r.isMostlyUnsent()
 }
+
+func (r *LargeMemory) isMostlyUnsent() bool { return r.Handed > r.Limit/4*3 }
 
 // isTurnOf reports whether the class of a reservation of n bytes is next to get memory outside the reserve.
 func (r *LargeMemory) isTurnOf(n int64) bool {

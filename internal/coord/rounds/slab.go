@@ -44,7 +44,8 @@ func (p *Pool[T]) Put(id int32) {
 	p.Live--
 }
 
-// Each calls f for every object, including free ones. It is slow, so use it only for rare events.
+// Each calls f for every object, including free ones. It is slow, so use it only for rare events, or at ticks in a rare
+// state.
 func (p *Pool[T]) Each(f func(*T)) {
 	for _, chunk := range p.chunks {
 		for i := 0; chunk != nil && i < chunkSize; i++ {

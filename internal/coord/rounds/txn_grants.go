@@ -120,15 +120,22 @@ func (c *Txns) grantMemory() {
 	}
 }
 
-// isDue reports whether t's wait for a grant is over. If t has to wait for other transactions, it notes that in
-// earlier.
+// isDue reports whether t's wait for a grant is over.
 func (c *Txns) isDue(t *Txn, earlier *grantPass) bool {
-	modest := t.memory.wanted <= t.memory.limit/modestShare
 	switch awaitsClients := c.awaitsClients(t, earlier); {
 	case c.awaitsBulk(t, earlier):
 		return false
 	case awaitsClients:
 		return !earlier.blocked && c.passSlowClients(t)
+	}
+	c.request(t).hasPassed = false // only a reply whose last grant has passed fits into the room for those
+	return c.isNextTxn(t, earlier)
+}
+
+// isNextTxn reports whether t need not wait for other transactions. If it must, isNextTxn notes that in earlier.
+func (c *Txns) isNextTxn(t *Txn, earlier *grantPass) bool {
+	modest := t.memory.wanted <= t.memory.limit/modestShare
+	switch {
 	case c.mayBlockAllGranted(t) && c.fitsBudget(t):
 		return true
 	case earlier.blocked:

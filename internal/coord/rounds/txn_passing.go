@@ -6,17 +6,17 @@ package rounds
 // that it is queued behind.
 //
 // The frontend holds a reply that has passed in a separate budget, so no waiter waits for that reply to be read.
-// Nothing passes while that budget lacks room (step.Effects.ReplyRoom). To spare it, the next transactions of a client
-// that has passed run one at a time, and so can give up their keys.
+// Nothing passes while that budget lacks room (step.Effects.ReplyRoom). To spare it, a client's transactions run one at
+// a time after one has passed, and so can give up their keys.
 
 // passSlowClients reports whether t, which would wait for clients, gets its grant now. If so, it records that.
 func (c *Txns) passSlowClients(t *Txn) bool {
 	m, r := &t.memory, c.request(t)
-	keepsKeys := t.awaitsMemory() && c.involvesOtherKeys(t) && !c.Work.Stalls.mayArriveLater(r)
-	if !keepsKeys || !c.delaysOtherClient(t, map[*Txn]bool{}) {
+	if keepsKeys := t.awaitsMemory() && !c.Work.Stalls.mayArriveLater(r); !keepsKeys {
 		return false
 	}
-	if m.estimateReply(m.wanted) > c.replyRoomFor(t) || !c.fitsBudget(t) {
+	fits := m.estimateReply(m.wanted) <= c.replyRoomFor(t) && c.fitsBudget(t)
+	if !fits || !c.needsToPass(t) {
 		return false
 	}
 	if !r.hasPassed {
@@ -25,6 +25,15 @@ func (c *Txns) passSlowClients(t *Txn) bool {
 	r.hasPassed = true
 	c.Work.Stalls.recordGrantWait(r, c.Time.MonoMillis)
 	return true
+}
+
+// needsToPass reports whether t's wait delays other clients. A command that has become a transaction is judged as its
+// round would be.
+func (c *Txns) needsToPass(t *Txn) bool {
+	if c.request(t).isTransaction() || c.involvesOtherKeys(t) {
+		return c.delaysOtherClient(t, map[*Txn]bool{})
+	}
+	return c.blocksOtherKeys(c.holder(t.Keys[0]))
 }
 
 // estimateReply returns about the longest reply that the current run can build with a grant of this size.
@@ -46,8 +55,8 @@ func (c *Txns) replyRoomFor(t *Txn) int64 {
 // PassBlockingRounds gives large memory to the waiting rounds behind which a transaction delays other clients. Call it
 // at each tick.
 func (c *Txns) PassBlockingRounds() {
-	if c.Work.Memory.Waiting() == 0 {
-		return
+	if large := &c.Work.Memory; large.Waiting() == 0 || !large.isMostlyUnsent() {
+		return // the waiters do not wait for clients
 	}
 	room := c.replyRoomFor(nil)
 	var blocking []*Op

@@ -12,6 +12,7 @@ type replyQueue struct {
 	head, tail   uint64 // sequence numbers; the pending slots are head to tail-1
 	requestBytes int    // total size of the pending commands
 	queuedBytes  int    // total size of the finished replies in slots
+	passedBytes  int    // the part of queuedBytes in values of PassedBudget
 	freeBuffers  [][]byte
 
 	out       []byte        // replies that are ready to be sent
@@ -32,6 +33,7 @@ type slot struct {
 	barrier  bool // the slot is a commitBarrier and has no reply of its own
 
 	returnsOnClose bool // see receipt.Job
+	passed         bool // see step.Reply.Passed
 
 	size      int32        // length of the command, in bytes
 	values    int32        // number of values that the reply is expected to carry
@@ -121,7 +123,12 @@ func (q *replyQueue) drainFinished() {
 			return
 		}
 		q.out = append(q.out, next.buf...)
-		q.appendShared(next.shared, ReplyBudget)
+		if next.passed {
+			q.appendShared(next.shared, PassedBudget)
+			q.passedBytes -= len(next.shared)
+		} else {
+			q.appendShared(next.shared, ReplyBudget)
+		}
 		q.queuedBytes -= len(next.buf) + len(next.shared)
 		q.putBuffer(next.buf)
 		q.pop()

@@ -115,8 +115,8 @@ func (a *replyBudget) overHalf() bool { return a.unused(a.used.Load()) < a.limit
 // isNearlyFull reports whether more than three quarters of the budget are used.
 func (a *replyBudget) isNearlyFull() bool { return a.unused(a.used.Load()) < a.limit/4 }
 
-// ReplyRoom returns the value for step.Effects.ReplyRoom. A passed reply that waits behind an earlier one counts against
-// the limit instead, so any excess over that is subtracted too.
+// ReplyRoom returns the value for step.Effects.ReplyRoom. The shortest passed replies are copied, and count against
+// the limit like others. So any excess over that is subtracted too.
 func (s *Server) ReplyRoom() int64 {
 	a := &s.replies
 	return a.lendable - a.passed.Load() + min(0, a.unused(a.used.Load()))
@@ -130,6 +130,10 @@ func (c *Conn) chargeLocked(now int64) {
 	if before := c.mu.replyCharge; before != now {
 		c.mu.replyCharge = now
 		c.server.replies.used.Add(now - before)
+	}
+	if before, passed := c.mu.passedCharge, min(now, int64(c.mu.session.QueuedPassedBytes())); before != passed {
+		c.mu.passedCharge = passed
+		c.server.replies.passed.Add(passed - before)
 	}
 }
 

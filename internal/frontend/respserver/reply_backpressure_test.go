@@ -60,7 +60,7 @@ func TestPassedValuesHaveTheirOwnRoom(t *testing.T) {
 	s.values.release(value)
 	require.Equal(t, s.replies.share(), limit/shareDivisor)
 
-	s.values.acquire(value, resp.ReplyBudget) // it has waited behind an earlier reply
+	s.values.acquire(value, resp.ReplyBudget) // like a copied one
 	require.Equal(t, s.ReplyRoom(), lendable-(int64(len(value))-limit))
 }
 

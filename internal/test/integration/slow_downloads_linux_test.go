@@ -63,9 +63,9 @@ func (s *scenario) sendSlowly(commands ...string) *slowClient {
 }
 
 // sendJob sends a transaction that reads a file and increments a counter. It returns once the command after it has run,
-// so that the transaction cannot give up its keys.
-func (s *scenario) sendJob(file, counter string) *slowClient {
-	c := s.sendSlowly("MULTI", "GET "+file, "INCR "+counter, "EXEC", "SET after-"+counter+" 1")
+// so that the transaction cannot give up its keys. The client first sends the commands in before.
+func (s *scenario) sendJob(file, counter string, before ...string) *slowClient {
+	c := s.sendSlowly(append(before, "MULTI", "GET "+file, "INCR "+counter, "EXEC", "SET after-"+counter+" 1")...)
 	s.retry("the command after the transaction has run", func(ctx context.Context) error {
 		return s.client.Get(ctx, "after-"+counter).Err()
 	})
@@ -136,25 +136,35 @@ func TestTransactionsPassSlowDownloads(t *testing.T) {
 	s.expectDownloadsWaiting(downloads)
 }
 
-// One long reply has exceeded the memory for large values when jobs pass. Their replies must not reach the limit at
-// which the router disconnects clients.
+// One long reply has exceeded the memory for large values when jobs pass. Their replies must not make the router
+// disconnect clients, whether they are sent or wait behind an earlier one.
 func TestPassingTransactionsDisconnectNobody(t *testing.T) {
-	s := startSizedStore(t, 1, 256)
-	reports := numberedKeys("report", 6)
-	s.setFiles(slices.Concat(reports, []string{"a", "b", "c", "d", "e", "f", "g"})...)
-	var downloads, jobs []*slowClient
-	for _, command := range []string{"GET a", "GET b", "GET c", "GET d", "MGET e f g"} {
-		downloads = append(downloads, s.sendSlowly(command))
-		require.Eventually(t, "the download begins", func() bool { return countBegun(downloads) == len(downloads) })
+	for name, before := range map[string][]string{"sent": nil, "queued": {"GET earlier"}} {
+		t.Run(name, func(t *testing.T) {
+			s := startSizedStore(t, 1, 256)
+			reports := numberedKeys("report", 6)
+			s.setFiles(slices.Concat(reports, []string{"a", "b", "c", "d", "e", "f", "g", "earlier"})...)
+			var clients []*slowClient
+			for _, command := range []string{"GET a", "GET b", "GET c", "GET d", "MGET e f g"} {
+				clients = append(clients, s.sendSlowly(command))
+				require.Eventually(t, "the download begins", func() bool { return countBegun(clients) == len(clients) })
+			}
+			for _, report := range reports {
+				clients = append(clients, s.sendJob(report, "count-"+report, before...))
+			}
+			var reads sync.WaitGroup
+			var answered atomic.Int32
+			for _, report := range reports {
+				reads.Go(func() {
+					s.client.Get(s.ctx, "count-"+report)
+					answered.Add(1)
+				})
+			}
+			require.Eventually(t, "jobs pass", func() bool { return answered.Load() >= 3 })
+			goal := clients[0].received.Load() + 200_000
+			require.Eventually(t, "a download continues", func() bool { return clients[0].received.Load() > goal })
+			s.finishDownloads(clients)
+			reads.Wait()
+		})
 	}
-	var reads sync.WaitGroup
-	for _, report := range reports {
-		jobs = append(jobs, s.sendJob(report, "count-"+report))
-	}
-	for _, report := range reports {
-		reads.Go(func() { s.client.Get(s.ctx, "count-"+report) })
-	}
-	require.Eventually(t, "a job passes", func() bool { return countBegun(jobs) > 0 })
-	s.finishDownloads(slices.Concat(downloads, jobs))
-	reads.Wait()
 }

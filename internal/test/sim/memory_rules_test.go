@@ -22,6 +22,8 @@ var memoryChecks = []ruleCheck{
 	{"passing transactions do not starve a GET", readAmidPassing, nil},
 	{"replies pass while the frontend has room for them", passUpToReplyRoom, nil},
 	{"a GET passes if a transaction waits behind it", congestKeyAfterJoining, nil},
+	{"a transaction on one key passes too", passWithOneKey, nil},
+	{"a reply that outgrows its room waits like others", outgrowReplyRoom, nil},
 	{"the next pipeline of that client gives them up", func() error { return repeatPipeline(3 * step.TickInterval) }, nil},
 	{"it does so even if the first has passed at once", func() error { return repeatPipeline(0) }, nil},
 	{"a recalled transaction follows the writes of its watched keys", watchWithoutKeys, nil},
@@ -266,6 +268,36 @@ func passUpToReplyRoom() error {
 func (x memoryWorld) sendBehindDownload(n int) uint64 {
 	x.pipeline(fmt.Sprint("get file", n), fmt.Sprintf("incr counter%d ; strlen file%[1]d", n))
 	return x.pipeline(fmt.Sprint("get counter", n))[0]
+}
+
+// passWithOneKey queues a transaction behind another that has only the file, and wants its second key.
+func passWithOneKey() error {
+	x := newMemoryWorld(nil)
+	defer x.Close()
+	x.run(excessRead)
+	x.pipeline("strlen file0 ; get file0", "incr later")
+	x.Pass(3 * step.TickInterval)
+	x.pipeline("incr a ; strlen file0", "incr later")
+	return x.check("the GET", x.run("get a"), "1")
+}
+
+// outgrowReplyRoom lets transactions pass with their first grants, whose replies then grow far beyond the room.
+func outgrowReplyRoom() error {
+	x := newMemoryWorld(nil)
+	defer x.Close()
+	x.run(excessRead)
+	for n := range 4 {
+		x.pipeline(fmt.Sprint("incr counter", n)+strings.Repeat(fmt.Sprint(" ; get file", n), 20), "incr later")
+		x.pipeline(fmt.Sprint("get counter", n))
+	}
+	x.Pass(3 * step.TickInterval)
+	x.Router.readPiece(0)
+	x.Pass(3 * step.TickInterval)
+	passed, room := x.Router.Vitals().LongRuns.PassedTxns, x.Router.countReplyRoom()
+	if passed == 0 || room < 0 || len(x.Router.unread) != 1 {
+		return fmt.Errorf("%d transactions have passed; %d replies leave room for %d bytes", passed, len(x.Router.unread), room)
+	}
+	return nil
 }
 
 // congestKeyAfterJoining queues a transaction behind a GET that has yet to learn that its value is large. That GET

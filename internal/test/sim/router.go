@@ -201,7 +201,9 @@ func (r *Router) Step(in ...step.Input) {
 		in = r.w.Feed.AppendRequest(r, slices.Clip(in))
 	}
 	for _, indexer := range r.w.Indexers {
-		in = indexer.AppendRequest(r, slices.Clip(in))
+		if !r.w.IndexersPaused {
+			in = indexer.AppendRequest(r, slices.Clip(in))
+		}
 	}
 	if r.w.OnInputs != nil {
 		r.w.OnInputs(in)

@@ -238,6 +238,8 @@ func (pc *pageChecker) await(hl *healer, problem string, holds func() bool) {
 // is lost, or a fault may have damaged the key's only replica.
 func (pc *pageChecker) readKeys(hl *healer, h *collectionHistory) {
 	cw := pc.workload
+	pc.w.IndexersPaused = !pc.p.hasHighLimits() // their listings would fill a tiny lane
+	defer func() { pc.w.IndexersPaused = false }()
 	retried := false
 	var read func(oracle.Statement) string
 	read = func(s oracle.Statement) (answer string) {
@@ -249,10 +251,7 @@ func (pc *pageChecker) readKeys(hl *healer, h *collectionHistory) {
 		if c.Answers != nil {
 			return c.Answers[0]
 		}
-		// A leader whose disk was slow may hand over just after the healing.
-		// An indexer's listings may fill a tiny lane.
-		isAtLimit := c.reply == fault.Busy.Prefix() && !pc.p.hasHighLimits()
-		if (c.Unknown || isAtLimit) && !retried {
+		if c.Unknown && !retried { // a leader whose disk was slow may hand over just after the healing
 			retried = true
 			return read(s)
 		}

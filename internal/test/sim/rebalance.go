@@ -12,13 +12,11 @@ import (
 
 // Move makes a replica join or leave a partition, and reports whether the change has started.
 func (r *Router) Move(c placement.Change) (begins bool) {
-	r.effects.Reset()
-	r.stepped = r.w.now.Mono / 1e6
+	r.beginStep()
 	if begins = r.core.Move(r.w.now, c, &r.effects); begins {
 		r.w.Printf("* %+v", c)
 	}
-	r.recordLayout()
-	r.applyEffects()
+	r.endStep()
 	return begins
 }
 

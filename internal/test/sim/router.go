@@ -188,15 +188,7 @@ func (r *Router) Step(in ...step.Input) {
 	if r.core == nil {
 		return
 	}
-	r.effects.Reset()
-	r.effects.Limit, r.effects.BusyMillis = r.w.Limit, r.w.BusyMillis
-	if r.w.Notifies {
-		r.effects.NotifyFlags, r.effects.NotifyExpired = command.Notify, r.w.NotifiesExpired
-	}
-	r.stepped = r.w.now.Mono / 1e6
-	r.effects.ClientBytes = r.stepped / 1000 % 2 * r.w.Config.TotalBytes // every other second, nothing is free
-	r.effects.ReplyRoom = r.countReplyRoom()
-	r.effects.Libraries, r.effects.Routers = r.w.Libraries, r.w.RouterLevels
+	r.beginStep()
 	if r.w.Feed != nil {
 		in = r.w.Feed.AppendRequest(r, slices.Clip(in))
 	}
@@ -209,6 +201,24 @@ func (r *Router) Step(in ...step.Input) {
 		r.w.OnInputs(in)
 	}
 	r.core.Step(r.w.now, in, &r.effects)
+	r.endStep()
+}
+
+// beginStep clears the effects, and sets the fields that the driver provides.
+func (r *Router) beginStep() {
+	r.effects.Reset()
+	r.effects.Limit, r.effects.BusyMillis = r.w.Limit, r.w.BusyMillis
+	if r.w.Notifies {
+		r.effects.NotifyFlags, r.effects.NotifyExpired = command.Notify, r.w.NotifiesExpired
+	}
+	r.stepped = r.w.now.Mono / 1e6
+	r.effects.ClientBytes = r.stepped / 1000 % 2 * r.w.Config.TotalBytes // every other second, nothing is free
+	r.effects.ReplyRoom = r.countReplyRoom()
+	r.effects.Libraries, r.effects.Routers = r.w.Libraries, r.w.RouterLevels
+}
+
+// endStep shows the effects to the observers, and carries them out.
+func (r *Router) endStep() {
 	r.recordLayout()
 	if r.w.OnStep != nil {
 		r.w.As(r, func() { r.w.OnStep(&r.effects) })

@@ -18,6 +18,7 @@ import (
 // indexChecks are the ruleChecks for the rules of rounds/document_changes.go.
 var indexChecks = []ruleCheck{
 	{"a cut has the newest record of each key with a prefix", withIndexer(logPrefixes), nil},
+	{"a key that one round creates and deletes is logged", withIndexer(createAndDeleteInOneRound), nil},
 	{"a large document has its value until its first checkpoint", withIndexer(logLargeDocument, longRecords), nil},
 	{"a cut of documents waits for its writes", withIndexer(cutUnsettledDocument), nil},
 	{"a cut's time is durable if a row expires", withIndexer(expireRowAtCut), []planted.Bug{"CutTimeNotDurable"}},
@@ -134,6 +135,16 @@ func logPrefixes(x *feedWorld, all *indexer) {
 	some.finish(some.startCut(0))
 	all.run("del a b")
 	some.expectCut("b-")
+}
+
+func createAndDeleteInOneRound(x *feedWorld, ix *indexer) {
+	ix.run("set a 1")
+	ix.run("del a")
+	x.Pass(2000) // so that the router has to read the key
+	ix.expectCut("a-")
+	ix.Router.Step(commandInput("hset a f 1"), commandInput("del a"))
+	x.Pass(step.TickInterval)
+	ix.expectCut("a-")
 }
 
 func logLargeDocument(x *feedWorld, ix *indexer) {

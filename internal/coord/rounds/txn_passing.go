@@ -30,10 +30,11 @@ func (c *Txns) passSlowClients(t *Txn) bool {
 // needsToPass reports whether t's wait delays other clients. A command that has become a transaction is judged as its
 // round would be.
 func (c *Txns) needsToPass(t *Txn) bool {
-	if c.request(t).isTransaction() || c.involvesOtherKeys(t) {
+	if c.request(t).isTransaction() || len(t.Keys) != 1 {
 		return c.delaysOtherClient(t, map[*Txn]bool{})
 	}
-	return c.blocksOtherKeys(c.holder(t.Keys[0]))
+	key := t.Keys[0]
+	return key.Op != noOp && c.blocksOtherKeys(c.holder(key))
 }
 
 // estimateReply returns about the longest reply that the current run can build with a grant of this size.

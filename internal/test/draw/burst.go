@@ -1,0 +1,18 @@
+package draw
+
+import "math/rand/v2"
+
+// Burst returns the number of steps that a model takes without a sync, a poll or a read: 1, 2, a few, or more than
+// capacity, each equally often. The capacity is the number of steps that fills the largest pool or buffer under test.
+func Burst(random *rand.Rand, capacity int) int {
+	switch random.IntN(4) {
+	case 0:
+		return 1
+	case 1:
+		return 2
+	case 2:
+		return 3 + random.IntN(6)
+	default:
+		return capacity + 1 + random.IntN(capacity+1)
+	}
+}

@@ -1,0 +1,2 @@
+// Package draw provides the distributions that the generators of seeded tests share.
+package draw

@@ -19,6 +19,7 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/sampledata"
 )
 
@@ -34,6 +35,7 @@ var sample = flag.String("write", "", "write the volumes of a store as the sampl
 // (internal/sys/diskformat), testdata/volumes holds a store written by the first release with that format.
 // Never regenerate a sample: a failure here means that users' existing data can no longer be opened.
 func TestVolumesOfAllFormats(t *testing.T) {
+	require.SkipInQuickRun(t, "opens the volumes of every release")
 	t.Parallel()
 	if *sample != "" {
 		writeSample(t, filepath.Join("testdata", "volumes", *sample+".tar.zst"))

@@ -19,6 +19,7 @@ import (
 
 // installDsctl makes a shell script the router's dsctl.
 func installDsctl(t *testing.T, script string) {
+	require.SkipInQuickRun(t, "starts a shell")
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "dsctl"), []byte("#!/bin/sh\n"+script+"\n"), 0o700))
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))

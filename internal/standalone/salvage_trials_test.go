@@ -137,6 +137,7 @@ func (s sampleSession) copyWithTar(to string, names []string, random *rand.Rand)
 
 // go test ./internal/standalone -run TestTarOfRunningVolume -tars 20 -tar-churn 524288
 func TestTarOfRunningVolume(t *testing.T) {
+	require.SkipInQuickRun(t, "starts tar")
 	random, names := rand.New(rand.NewPCG(1, 1)), []string{"router", "secret", "dump.rdb", "server-0"}
 	require.NoError(t, newSampleVolume(t).run(func(s sampleSession) {
 		words := []string{"HSET", "hash"}

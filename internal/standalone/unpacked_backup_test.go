@@ -21,6 +21,7 @@ import (
 type backedUpVolume struct{ sampleVolume }
 
 func newBackedUpVolume(t *testing.T) backedUpVolume {
+	require.SkipInQuickRun(t, "starts tar")
 	return backedUpVolume{sampleVolume{t, t.TempDir()}}
 }
 

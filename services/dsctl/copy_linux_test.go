@@ -32,6 +32,7 @@ func TestCopyProcess(*testing.T) {
 
 // TestCopyHidesItsPasswordAndAborts: a cutover that waits for a silent store ends at the second signal.
 func TestCopyHidesItsPasswordAndAborts(t *testing.T) {
+	require.SkipInQuickRun(t, "starts dsctl")
 	socket, dir := difftest.StartRedis(t, "--requirepass", "hunter"), installWrapper(t, detachingDocker)
 	dev(t, t.TempDir(), func(addr string) {
 		for _, program := range [][]string{{os.Args[0], "-test.run=^TestCopyProcess$", "--"}, {filepath.Join(dir, "dsctl")}} {
@@ -73,6 +74,7 @@ func abortCutover(t *testing.T, cmd *exec.Cmd, link *faultproxy.Proxy) {
 
 // TestCutoverOutlivesItsLog: in "dsctl copy 2>&1 | tee log", Ctrl-C also ends tee.
 func TestCutoverOutlivesItsLog(t *testing.T) {
+	require.SkipInQuickRun(t, "starts dsctl")
 	socket := difftest.StartRedis(t)
 	old := redis.NewClient(&redis.Options{Network: "unix", Addr: socket})
 	defer old.Close()

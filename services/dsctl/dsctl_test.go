@@ -343,6 +343,7 @@ func (n *watchWriter) Write(p []byte) (int, error) {
 // dev runs dsctl dev on a directory until f returns.
 func dev(t *testing.T, dir string, f func(addr string), flags ...string) {
 	t.Helper()
+	require.SkipInQuickRun(t, "runs a store that may start dsctl")
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	var out bytes.Buffer

@@ -23,6 +23,7 @@ import (
 
 // runOneContainerStore runs a store that keeps Redis' files in dir, and stops it cleanly after use.
 func runOneContainerStore(t *testing.T, dir string, use func(*redis.Client), moreFlags ...string) {
+	require.SkipInQuickRun(t, "starts dsctl for its dumps")
 	flags := slices.Concat([]string{
 		"--data", dir, "--backup-dir", dir, "--clients=127.0.0.1:0", "--servers=127.0.0.1:0", "--ops=",
 		"--databases=1", "--final-dump-seconds=600",

@@ -28,6 +28,7 @@ wait $!
 
 // A restore connects once it has all of its input. Its store never responds, so only Ctrl-C ends it early.
 func TestCtrlCStopsARestoreThroughTheWrapper(t *testing.T) {
+	require.SkipInQuickRun(t, "starts dsctl")
 	dir := installWrapper(t, detachingDocker)
 	store := require.Listen(t)
 	defer store.Close()

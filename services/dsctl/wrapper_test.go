@@ -39,6 +39,7 @@ func installWrapper(t *testing.T, docker string) string {
 
 // TestComposeWrapper runs deploy/dsctl while router 0 is down.
 func TestComposeWrapper(t *testing.T) {
+	require.SkipInQuickRun(t, "starts a shell")
 	dir := installWrapper(t, fakeDocker)
 	for _, c := range []struct {
 		args, want string

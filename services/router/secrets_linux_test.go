@@ -34,6 +34,7 @@ const word = "hunter"
 // TestSecrets checks that passwords don't leak. It sends right and wrong ones in every way, then searches
 // the process list, the log, the files and the replies.
 func TestSecrets(t *testing.T) {
+	require.SkipInQuickRun(t, "starts the router")
 	dir := t.TempDir()
 	data, users := filepath.Join(dir, "data"), filepath.Join(dir, "users")
 	require.NoError(t, os.WriteFile(users, []byte("user old on >"+word+"0 +@all\n"), 0o644))

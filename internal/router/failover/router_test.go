@@ -78,6 +78,7 @@ func (s *store) startServer(n int, routers []string) {
 }
 
 func prepare(t *testing.T) *store {
+	require.SkipInQuickRun(t, "waits for a real election")
 	s := &store{t: t, dir: t.TempDir()}
 	secret := filepath.Join(s.dir, "secret")
 	var addresses [raftcore.Members]string

@@ -15,9 +15,7 @@ import (
 // skipped, or fails when CI=true. TEST_TOOLS=off, which make test sets, always skips the test.
 func Need(t testing.TB, program, pkg string) string {
 	t.Helper()
-	if os.Getenv("TEST_TOOLS") == "off" {
-		t.Skipf("skipped: the test needs %s, so make test-integration or make test-compat runs it", program)
-	}
+	require.SkipInQuickRun(t, "needs "+program)
 	path, err := exec.LookPath(program)
 	if err == nil {
 		return path

@@ -36,5 +36,14 @@ func readScale(t testing.TB) float64 {
 	return scale
 }
 
+// SkipInQuickRun skips the test if TEST_TOOLS is off, as in make test. Slow tests call it, such as those that start a
+// program or wait for a real election. The reason completes the sentence "the test ...".
+func SkipInQuickRun(t testing.TB, reason string) {
+	t.Helper()
+	if os.Getenv("TEST_TOOLS") == "off" {
+		t.Skipf("skipped: the test %s, so make test ALL=1 runs it", reason)
+	}
+}
+
 // IsFullRun reports whether TEST_FULL is set, as in .ci/full. Otherwise a test that loops over layouts runs one of them.
 func IsFullRun() bool { return os.Getenv("TEST_FULL") != "" }

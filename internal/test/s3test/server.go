@@ -59,9 +59,7 @@ var build = sync.OnceValues(func() (string, error) {
 // Start runs a server until the test ends. With TEST_TOOLS=off, which make test sets, it skips the test.
 func Start(t testing.TB) *Server {
 	t.Helper()
-	if os.Getenv("TEST_TOOLS") == "off" {
-		t.Skip("skipped: the test needs versitygw, so make test-integration runs it")
-	}
+	require.SkipInQuickRun(t, "needs versitygw")
 	s, err := Launch(t.TempDir())
 	require.NoError(t, err)
 	t.Cleanup(s.Close)

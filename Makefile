@@ -2,12 +2,13 @@
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help up down demo deps check test test-integration test-sim test-compat test-e2e test-kubernetes test-all lint lint-chart vulncheck
-.PHONY: redis-suite compat clients e2e chaos mixed soak processes sim fuzz planted bench bench-cpu losses screenshot images release s3-server
+.PHONY: redis-suite compat clients e2e chaos mixed soak processes sim fuzz planted bench bench-cpu losses screenshot images release s3-server test-reporter
 
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.10.0
 HELM := helm.sh/helm/v3/cmd/helm@v3.19.5
 VERSITYGW := github.com/versity/versitygw/cmd/versitygw@v1.8.0
+GOTESTSUM := gotest.tools/gotestsum@v1.13.0
 SEEDS ?= 2000
 GO_IMAGE ?= golang:1.26-bookworm
 export GO_IMAGE
@@ -22,6 +23,7 @@ NOSYNC := go run ./internal/test/nosync
 TOOLS := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/distributedstorage
 HELM_DIR := $(TOOLS)/$(notdir $(HELM))
 VERSITYGW_DIR := $(TOOLS)/$(notdir $(VERSITYGW))
+GOTESTSUM_DIR := $(TOOLS)/$(notdir $(GOTESTSUM))
 TOOL_FLAGS := -gcflags=all='-N -l -dwarf=false'
 KUBE_VERSION = $(shell sed -n 's,^[[:space:]]*k8s.io/kubernetes ,,p' internal/test/kubernetes/go.mod)
 KUBE_PACKAGES = etcd-server containerd runc iptables iproute2 containernetworking-plugins dnsmasq-base busybox-static jq openssl
@@ -49,13 +51,13 @@ check: # Runs lint, the unit tests of changed packages, the manual's commands an
 	@MAKEFLAGS=--no-print-directory deploy/sections.sh 'make lint' 'deploy/test.sh changed' \
 		--beside 'deploy/test.sh seeds' 'deploy/test.sh doctest'
 
-test: # Runs unit tests, in-process stores and simulator scenarios; needs only Go and git
-	@deploy/test.sh unit
+test: # Runs unit tests, in-process stores and simulator scenarios; needs only Go and git. ALL=1 adds the slow ones
+	@deploy/test.sh $(if $(ALL),unit_all,unit)
 
 test-integration: # Runs the race detector, real processes under faults, and the manual's commands
 	@deploy/test.sh integration
 
-test-sim: # Runs 2,000 simulator seeds
+test-sim: # Runs 600 simulator seeds
 	@deploy/test.sh sim
 
 test-compat: # Tests against earlier releases, Redis' own suite, client libraries, job queues and a browser
@@ -94,9 +96,17 @@ $(HELM_DIR)/helm:
 s3-server: $(VERSITYGW_DIR)/versitygw # Builds versitygw, the S3 server of the tests, and prints its path
 	@echo "$<"
 
-# Tests may ask for it at the same time, so it gets its name only when it is complete.
+# Tests may ask for a tool at the same time, so it gets its name only when it is complete.
+install_tool = $(BUILD_ENV) GOBIN="$@.$$$$" go install -ldflags=-s $(1) && mv "$@.$$$$/$(@F)" "$@" && rmdir "$@.$$$$"
+
 $(VERSITYGW_DIR)/versitygw:
-	$(BUILD_ENV) GOBIN="$@.$$$$" go install $(TOOL_FLAGS) -ldflags=-s $(VERSITYGW) && mv "$@.$$$$/versitygw" "$@" && rmdir "$@.$$$$"
+	$(call install_tool,$(TOOL_FLAGS) $(VERSITYGW))
+
+test-reporter: $(GOTESTSUM_DIR)/gotestsum # Builds gotestsum, which prints the results of the tiers, and prints its path
+	@echo "$<"
+
+$(GOTESTSUM_DIR)/gotestsum:
+	$(call install_tool,$(GOTESTSUM))
 
 vulncheck: # Checks the dependencies against the Go vulnerability database
 	go run $(GOVULNCHECK) ./...

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Checks the current code for compatibility with every release (`make compat`). See CONTRIBUTING.md.
-# deploy/compat.sh 0.2.0 checks one release.
+# deploy/compat.sh 0.2.0 checks one release, and deploy/compat.sh ends the oldest and the newest.
 # deploy/compat.sh build [RELEASE|COMMIT] only builds, by default the latest release, and prints the programs' directory.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -117,12 +117,15 @@ if [ "${1:-}" = build ]; then
 fi
 [ -x "$cache/apidiff" ] || GOBIN=$cache go install "$apidiff"
 
-[[ " ${releases[*]}" == *" ${1:-0.1.0}:"* ]] || { echo "unknown release $1" >&2; exit 1; }
+case ${1:-all} in
+all) selected=${releases[*]} ;;
+ends) selected="${releases[0]} ${releases[-1]}" ;;
+*) selected=$(printf '%s\n' "${releases[@]}" | grep "^$1:") || { echo "unknown release $1" >&2; exit 1; } ;;
+esac
 # The tests mostly wait, so those of all releases run side by side.
 checks=()
-for entry in "${releases[@]}"; do
+for entry in $selected; do
 	release=${entry%:*} commit=${entry#*:} old=$cache/${entry/:/-}
-	[ "${1:-$release}" = "$release" ] || continue
 	[ -d "$old" ] || build_release
 	(
 		trap - INT # background commands ignore Ctrl-C by default

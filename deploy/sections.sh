@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
 # Runs shell commands as the sections of a test run: each exactly once, also after another has failed. It then
-# reports each section's result and times, and exits with 1 if any has failed.
+# reports each section's result and times, and exits with 1 if any has failed. It also names the sections that are above
+# their budgets of CPU time in .ci/budgets. That fails nothing, because machines differ.
 # Usage: deploy/sections.sh [--beside|--idle] COMMAND...
 #   --beside  runs the section together with the next one
 #   --idle    runs the section in the CPU time that all later ones leave over (Linux only)
 set -euo pipefail
 
-# Section N writes its output to N.log, its times to N.times, and N.passed only if it succeeds.
+# Section N writes its output to N.log, its times to N.times, the events of its tests to N.events.*, and N.passed only
+# if it succeeds.
 results=$(mktemp -d)
 commands=()
 # The process IDs of the sections that run in the background, indexed by N.
@@ -26,7 +28,7 @@ trap 'exit 130' INT
 # measure COMMAND PREFIX runs a section. It gets a new shell, because the `if` would disable set -e in a subshell.
 measure() {
 	local TIMEFORMAT='%0R %0U %0S'
-	if { time bash -euo pipefail -c "$1" </dev/null 2>&1; } 2>"$2.times"; then
+	if { time TEST_EVENTS=$2.events bash -euo pipefail -c "$1" </dev/null 2>&1; } 2>"$2.times"; then
 		: >"$2.passed"
 	fi
 }
@@ -86,19 +88,48 @@ print_failures() {
 	done
 }
 
+# print_times N prints the wall and CPU seconds of a section.
+print_times() {
+	local times wall user system
+	times=$(tail -n 1 "$results/$1.times" 2>/dev/null || true) # a killed section has none
+	read -r wall user system <<<"${times:-0 0 0}"
+	echo "$wall" $((user + system))
+}
+
 print_report() {
-	local n result times wall user system
+	local n result wall cpu
 	print_heading "$failures of ${#commands[@]} sections failed"
 	echo 'result    wall     CPU  command'
 	for n in "${!commands[@]}"; do
 		result=failed
 		[ ! -e "$results/$n.passed" ] || result=passed
-		times=$(tail -n 1 "$results/$n.times" 2>/dev/null || true) # a killed section has none
-		read -r wall user system <<<"${times:-0 0 0}"
-		printf '%s %7s %7s  %s\n' "$result" "$(format_time "$wall")" "$(format_time $((user + system)))" \
+		read -r wall cpu < <(print_times "$n")
+		printf '%s %7s %7s  %s\n' "$result" "$(format_time "$wall")" "$(format_time "$cpu")" \
 			"${CI:+CI=$CI }${commands[n]}"
 	done
 	echo 'The CPU time excludes containers and image builds.'
+}
+
+# print_slowest_tests N prints the wall times of a section's five slowest tests. The time of a test excludes its
+# parallel subtests, so the longest of them counts too.
+print_slowest_tests() {
+	local events=("$results/$1".events.*)
+	[ -e "${events[0]}" ] || return 0
+	sed -nE 's,.*"Package":"([^"]*)"\,"Test":"([^"/]*).*"Elapsed":([0-9.]+).*,\3 \2 \1,p' "${events[@]}" |
+		LC_ALL=C sort -rn | awk '!seen[$2, $3]++ && shown++ < 5 { printf "%6d s  %s in %s\n", $1, $2, $3 }'
+}
+
+print_exceeded_budgets() {
+	local n budget command cpu
+	[ -e .ci/budgets ] || return 0
+	for n in "${!commands[@]}"; do
+		read -r _ cpu < <(print_times "$n")
+		while read -r budget command; do
+			[[ $command = "${commands[n]}" && $cpu -gt $budget ]] || continue
+			printf '\n== %s took %d CPU seconds, above its budget of %d\n' "$command" "$cpu" "$budget"
+			print_slowest_tests "$n"
+		done <.ci/budgets
+	done
 }
 
 # print_go_results ends the output with go test's own lines, which CI systems read: those of all failed tests, or
@@ -111,7 +142,7 @@ print_go_results() {
 			lines=$(grep -aE $'^ok +\t' "$results/$n.log") || continue
 			last=$heading$lines$'\n'
 		else
-			lines=$(grep -aE $'^(--- FAIL: |FAIL\t)' "$results/$n.log") || continue
+			lines=$(grep -aE $'^((---|===) FAIL: |FAIL\t)' "$results/$n.log") || continue
 			failed+=$heading$lines$'\n'
 		fi
 	done
@@ -149,5 +180,6 @@ for n in "${!commands[@]}"; do
 done
 print_failures
 print_report
+print_exceeded_budgets
 print_go_results
 [ "$failures" = 0 ]

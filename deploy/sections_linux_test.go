@@ -17,6 +17,7 @@ import (
 
 // sectionsCommand returns a command that runs sections.sh in an empty directory.
 func sectionsCommand(t *testing.T, args ...string) *exec.Cmd {
+	require.SkipInQuickRun(t, "starts a shell")
 	script, err := filepath.Abs("sections.sh")
 	require.NoError(t, err)
 	cmd := exec.CommandContext(t.Context(), script, args...)
@@ -73,6 +74,27 @@ func TestSectionsEndWithGoTestLines(t *testing.T) {
 		if !strings.HasSuffix(string(out), want) {
 			t.Errorf("the output does not end with %q:\n%s", want, out)
 		}
+	}
+}
+
+func TestSectionAboveItsBudgetNamesItsSlowestTests(t *testing.T) {
+	const burning = `cp events "$TEST_EVENTS.1"; (ulimit -t 2; while :; do :; done) || true`
+	cmd := sectionsCommand(t, burning, "true")
+	require.NoError(t, os.Mkdir(filepath.Join(cmd.Dir, ".ci"), 0o700))
+	for name, text := range map[string]string{
+		".ci/budgets": "# CPU seconds\n0 " + burning + "\n5 true\n",
+		"events": `{"Action":"pass","Package":"p","Test":"TestQuick","Elapsed":9.5}
+{"Action":"pass","Package":"p","Test":"TestSlow/parallel","Elapsed":60.25}
+{"Action":"pass","Package":"p","Test":"TestSlow","Elapsed":0}
+{"Action":"pass","Package":"p","Elapsed":70}
+`,
+	} {
+		require.NoError(t, os.WriteFile(filepath.Join(cmd.Dir, name), []byte(text), 0o600))
+	}
+	out, err := cmd.CombinedOutput()
+	const want = "above its budget of 0\n    60 s  TestSlow in p\n     9 s  TestQuick in p\n"
+	if err != nil || !strings.HasSuffix(string(out), want) {
+		t.Errorf("%v: %s", err, out)
 	}
 }
 

@@ -2,6 +2,7 @@
 # Runs tiers of tests; the Makefile's test targets call it, and CONTRIBUTING.md describes the tiers.
 # It installs nothing. A missing tool skips its tests with a message, and fails them when CI=true.
 # A tier consists of sections, the functions section_NAME, each of which can also run by itself.
+# With TEST_FULL=1, a section runs its long form, as in .ci/full.
 # Usage: deploy/test.sh unit|integration|sim|compat|e2e|SECTION...
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -16,11 +17,23 @@ skip() {
 # go test skips vet here, because `make lint` runs it on everything.
 GOFLAGS="$(go env GOFLAGS) -trimpath"
 export GOFLAGS CGO_ENABLED=0
-go_test=(go test -vet=off -timeout 20m)
+go_test=(go test -json -vet=off -timeout "${TEST_TIMEOUT:-20m}")
+
+# choose SHORT LONG prints the value for this form of a section.
+choose() { if [ -z "${TEST_FULL:-}" ]; then echo "$1"; else echo "$2"; fi; }
+
+# report runs a command that prints the events of go test, and prints the results. It also keeps the events if
+# sections.sh asks for them, which names the slowest tests.
+gotestsum=$(make -s --no-print-directory test-reporter)
+report() {
+	local events=''
+	[ -z "${TEST_EVENTS:-}" ] || events=$(mktemp "$TEST_EVENTS.XXXXXX")
+	"$gotestsum" --format standard-quiet --hide-summary skipped --jsonfile-timing-events "$events" --raw-command -- "$@"
+}
 
 # nosync runs a command whose syncs take no time, so that a busy disk can't fail it. Containers keep real syncs.
-nosync() { go run ./internal/test/nosync "$@"; }
-cachedtest() { nosync "${go_test[@]}" "$@"; }
+nosync=(go run ./internal/test/nosync)
+cachedtest() { report "${nosync[@]}" "${go_test[@]}" "$@"; }
 gotest() { cachedtest -count=1 "$@"; }
 
 # racetest is gotest with the race detector. pebblegozstd selects the compressor that Pebble uses without cgo.
@@ -74,9 +87,11 @@ except() { grep -vxF "$1"; }
 
 # The tests with these directives run only in the section "serial".
 serial='timing|syncs'
+# The short form of a section also skips the tests with //test:full.
+apart=$(choose "$serial|full" "$serial")
 
 unit=$(except "$(marked 'large|processes|compat|e2e')" <<<"$all")
-concurrent=$(containing '^[[:space:]]+go [a-zA-Z.]+\(|"sync(/atomic)?"|goleak"|/ds/embed' $unit | except "$(marked norace)")
+concurrent=$(containing '^[[:space:]]+go [a-zA-Z.]+\(|\.Go\(|AfterFunc\(|/ds/embed' $unit | except "$(marked norace)")
 
 # share_binaries saves each test package from linking the router, the server and dsctl: see testbed.Build.
 share_binaries() {
@@ -84,37 +99,64 @@ share_binaries() {
 	go build -buildvcs=false -ldflags=-w -o "$TEST_BINARIES/" ./services/...
 }
 
-# With TEST_TOOLS=off the result does not depend on the programs that this machine has. The other tiers run the
-# tests that need one.
-unittest() { GOGC=$gc TEST_TOOLS=off cachedtest "${parallel[@]}" -skip "$(tests "large|compat|$serial")" "$@"; }
+build_s3_server() { make -s --no-print-directory s3-server; }
 
-section_unit() { unittest -count=1 $unit; }
+# unittest RUNNER PACKAGE... keeps the test binaries, so that the next run links only those that have changed. go test
+# names a binary after the last element of its package's path, so packages with a repeated name run afterwards.
+unittest() {
+	local flags=("${parallel[@]}" -skip "$(tests "large|compat|$serial")") first repeated status=0
+	[ $# -gt 1 ] || return 0
+	first=$(printf '%s\n' "${@:2}" | awk -F/ '!seen[$NF]++')
+	repeated=$(printf '%s\n' "${@:2}" | awk -F/ 'seen[$NF]++')
+	GOGC=$gc "$1" "${flags[@]}" -ldflags=-s -o bin/unit/ $first || status=1
+	[ -z "$repeated" ] || GOGC=$gc "$1" "${flags[@]}" $repeated || status=1
+	return "$status"
+}
 
-# Go's test cache tracks the files that a test reads, but not those that its child processes read.
-starting_programs() { containing '"os/exec"|/test/(testbed|s3test)"' $unit; }
-uncached_packages() { unittest -p "$cores" -count=1 $(starting_programs); }
-cached_packages() { unittest -p "$cores" $(except "$(starting_programs)" <<<"$unit"); }
+# With TEST_TOOLS=off, no test starts a program or waits for a real election: see require.SkipInQuickRun.
+quick_scale=${TEST_SCALE:-0.2}
+quicktest() { TEST_SCALE=$quick_scale TEST_TOOLS=off unittest "$@"; }
 
-# The unit tier, without the packages that have passed and have not changed since.
-section_changed() { together cached_packages uncached_packages; }
+section_unit() { quicktest gotest $unit; }
+
+# The unit tier at full scale, with the tests that a quick run skips.
+section_unit_all() {
+	build_s3_server
+	unittest gotest $unit
+}
+
+# list_edited prints the packages whose own folders differ from the upstream branch or, without one, from HEAD's parent.
+list_edited() {
+	local base
+	base=$(git merge-base HEAD '@{upstream}' 2>/dev/null) || base=HEAD^
+	{ git diff --name-only "$base" && git ls-files --others --exclude-standard; } |
+		sed -E 's,^,./,; s,/testdata/.*,/,; s,/[^/]*$,,' | sort -u | comm -12 - <(sort <<<"$unit")
+}
+
+# The unit tier, without the packages that have passed and have not changed since. Edited packages also run the tests
+# that a quick run skips. Those are never cached, because Go does not track the files that a child process reads.
+section_changed() {
+	local edited status=0
+	edited=$(list_edited)
+	TEST_SCALE=$quick_scale unittest gotest $edited || status=1
+	quicktest cachedtest $(except "$edited" <<<"$unit") || status=1
+	return "$status"
+}
 
 doctest=./internal/test/doctest
 section_doctest() { gotest "${parallel[@]}" $doctest; }
 
-build_s3_server() { make -s --no-print-directory s3-server; }
-
 section_race() {
 	build_s3_server
-	GOGC=$gc racetest -skip "$(tests "large|compat|$serial")" $concurrent
+	GOGC=$gc TEST_SCALE=0.05 racetest -parallel $((2 * cores)) -skip "$(tests "norace|large|compat|$serial")" $concurrent
 }
 
-race_single_tests() { racetest -run "$(tests race)" $(with_tests race); }
+race_single_tests() { TEST_SCALE=0.05 racetest -run "$(tests race)" $(with_tests race); }
 
 large_tests() {
 	local status=0
 	gotest "${parallel[@]}" -run "$(tests large)" $(with_tests large) || status=1
-	gotest "${parallel[@]}" -skip "$(tests "large|$serial")" $(marked large | except $doctest) \
-		$(containing 'test/difftest"' $unit | except "$concurrent") || status=1
+	gotest "${parallel[@]}" -skip "$(tests "large|$serial")" $(marked large | except $doctest) || status=1
 	gotest -tags portable ./internal/transport/netpoll || status=1
 	return "$status"
 }
@@ -128,12 +170,12 @@ section_large() {
 
 section_mixed() {
 	share_binaries
-	nosync go run ./chaos/mixed --seed "${SEED:-1}" --duration 30s --backlog 20000
+	"${nosync[@]}" go run ./chaos/mixed --seed "${SEED:-1}" --duration 30s --backlog 20000
 }
 
 section_processes() {
 	share_binaries
-	gotest "${parallel[@]}" -skip "$(tests "$serial")" $(marked processes)
+	gotest "${parallel[@]}" -skip "$(tests "$apart")" $(marked processes)
 }
 
 # Tests that depend on real time or on real syncs, one at a time.
@@ -143,11 +185,11 @@ section_serial() {
 	if grep -q '^timing ' <<<"$directives"; then
 		gotest "${alone[@]}" -run "$(tests timing)" $(with_tests timing) || status=1
 	fi
-	"${go_test[@]}" -count=1 "${alone[@]}" -run "$(tests syncs)" $(with_tests syncs) || status=1
+	report "${go_test[@]}" -count=1 "${alone[@]}" -run "$(tests syncs)" $(with_tests syncs) || status=1
 	return "$status"
 }
 
-section_campaign() { go run ./internal/test/sim/run -quiet -seeds 2000; }
+section_campaign() { go run ./internal/test/sim/run -quiet -seeds "$(choose 600 2000)"; }
 
 # The seeds of `make check`. They repeat neither those of the unit tier nor those of the campaign.
 section_seeds() { go run ./internal/test/sim/run -quiet -first 2001 -seeds 300; }
@@ -160,7 +202,13 @@ section_planted() {
 
 section_releases() {
 	share_binaries
-	nosync deploy/compat.sh
+	"${nosync[@]}" deploy/compat.sh "$(choose ends all)"
+}
+
+# The same applications on the last release and on the checkout.
+section_behavior() {
+	share_binaries
+	"${nosync[@]}" deploy/compat.sh behavior
 }
 
 compat_packages() { racetest "${parallel[@]}" -skip "$(tests "$serial")" $(marked compat); }
@@ -192,14 +240,14 @@ with_images() {
 	"$@"
 }
 
-section_chaos() { with_images go run ./chaos --no-build --seed "${SEED:-1}" --duration "${CHAOS_DURATION:-60s}"; }
+section_chaos() { with_images go run ./chaos --no-build --seed "${SEED:-1}" --duration "${CHAOS_DURATION:-$(choose 20s 60s)}"; }
 
-section_containers() { TEST_E2E=1 with_images gotest "${parallel[@]}" $(marked e2e); }
+section_containers() { TEST_E2E=1 with_images gotest "${parallel[@]}" -skip "$(tests "$apart")" $(marked e2e); }
 
 sections=()
 for name in "${@:?name a tier: unit, integration, sim, compat or e2e}"; do
 	case $name in
-	integration) sections+=(doctest race large mixed processes serial) ;;
+	integration) sections+=(unit_all doctest race large mixed processes serial) ;;
 	sim) sections+=(campaign) ;;
 	compat) sections+=(releases clients redis) ;;
 	e2e) sections+=(chaos containers) ;;

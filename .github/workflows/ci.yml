@@ -43,7 +43,7 @@ jobs:
     container:
       image: golang:1.26-bookworm
       options: --privileged --init
-    timeout-minutes: 30
+    timeout-minutes: 45
     strategy:
       fail-fast: false
       matrix:
@@ -74,6 +74,28 @@ jobs:
           path: chaos-report
           if-no-files-found: ignore
 
+  # .ci/full needs both Debian's packages and Docker, so its container runs a Docker daemon.
+  full:
+    name: nightly .ci/full
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    container:
+      image: golang:1.26-bookworm
+      options: --privileged --init --cgroupns host --volume /var/lib/docker
+    timeout-minutes: 120
+    env:
+      DOCKER_HOST: unix:///run/nested-docker.sock # the default socket is that of the runner's daemon
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: apt-get update && apt-get install --yes docker.io docker-compose
+      - run: |
+          dockerd --host "$DOCKER_HOST" >"$RUNNER_TEMP/dockerd.log" 2>&1 &
+          timeout 60 sh -c 'until docker info >/dev/null 2>&1; do sleep 1; done'
+          .ci/full
+
   nightly:
     name: nightly ${{ matrix.name }}
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
@@ -86,6 +108,8 @@ jobs:
           # Each run of the workflow has its own range of seeds. A failure prints the command that replays it.
           - name: seeds
             command: make sim SEEDS=100000 FIRST=$((100000000 + GITHUB_RUN_NUMBER * 100000))
+          - name: generated tests
+            command: TEST_SCALE=20 TEST_TIMEOUT=100m make test
           - name: planted bugs
             command: make planted
           - name: hiccups

@@ -1,17 +1,17 @@
 #!/usr/bin/env bash
 # Runs deploy/test.sh with fakes in place of go and the other scripts. It checks that every package is tested, that
-# the failure of any one command fails its section, and that the tiers and .ci/run leave out no section.
+# the failure of any one command fails its section, and that the tiers, .ci/run and .ci/full leave out nothing.
 # Usage: tiers.sh EMPTY-DIRECTORY
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 export FAKES=$1 CI=true
-unset TEST_TOOLS
+unset TEST_TOOLS TEST_SCALE TEST_FULL TEST_EVENTS
 
 directories() { sed -E 's,^,./,; s,/[^/]*$,,' | sort -u; }
 git ls-files '*_test.go' | directories >"$FAKES/packages"
-git grep -l 'internal/test/difftest"' -- '*_test.go' | directories >"$FAKES/need-tools"
-git grep -A1 '^//test:' -- '*_test.go' | sed -nE 's,(.*)/[^/]*-func (Test[[:alnum:]_]+).*,./\1 \2,p' >"$FAKES/declared"
-git ls-files '*_test.go' '*/doc.go' '*/main.go' deploy/test.sh .ci/run | tar -c -T - | tar -x -C "$FAKES"
+git grep -A1 -e '^//test:' --and --not -e norace --and --not -e full -- '*_test.go' |
+	sed -nE 's,(.*)/[^/]*-func (Test[[:alnum:]_]+).*,./\1 \2,p' >"$FAKES/declared"
+git ls-files '*_test.go' '*/doc.go' '*/main.go' deploy/test.sh .ci | tar -c -T - | tar -x -C "$FAKES"
 cd "$FAKES"
 mkdir bin
 
@@ -21,13 +21,21 @@ cat >bin/go <<'FAKE'
 case $* in
 'env CC') echo sh; exit ;;
 env*) exit ;;
+*test-reporter) echo reporter; exit ;;
 list*) sed s,^.,host/owner/module, "$FAKES/packages" ;;
 esac
-line="tools=${TEST_TOOLS:-on} ${0##*/} $* "
+line="tools=${TEST_TOOLS:-on} scale=${TEST_SCALE:-1} ${0##*/} $* "
 printf '%s\n' "$line" >>"$FAKES/log"
 [ "$line" != "${FAIL:-}" ]
 FAKE
-chmod +x bin/go
+cat >bin/reporter <<'FAKE'
+#!/bin/sh
+until [ "$1" = -- ]; do shift; done
+shift
+exec "$@"
+FAKE
+printf '#!/bin/sh\necho deploy/testdata/edited.sh\n' >bin/git
+chmod +x bin/*
 for script in bin/make deploy/{compat.sh,compose,images.sh,needs.sh,redis-source.sh} internal/test/planted/overlay.sh; do
 	ln -s "$FAKES/bin/go" "$script"
 done
@@ -44,13 +52,20 @@ printf '//test:timing\nfunc TestOfRealTime(t *testing.T) {}\n' >internal/kv/timi
 echo ./internal/kv TestOfRealTime >>declared
 
 deploy/test.sh unit integration compat sim e2e >in-tiers
-.ci/run | sed 's,^make test$,deploy/test.sh unit,' >in-ci
+{ .ci/run && .ci/full; } | grep -v '^--' >commands
+sed 's,^make test ALL=1$,deploy/test.sh unit_all,' commands >in-ci
+! cut -d' ' -f2- .ci/budgets | grep -vxFf - commands >&2 || fail "these sections have no budget"
 rm log
 for section in $(sed -nE 's/^section_([a-z0-9_]+)\(.*/\1/p' deploy/test.sh); do
 	command="deploy/test.sh $section"
 	$command >/dev/null
 	cp log "log-$section"
-	if [[ ! $section =~ ^(changed|seeds|planted)$ ]]; then # make check has the first two
+	rm log
+	TEST_FULL=1 $command >/dev/null
+	if [ "$section" = behavior ] || [ "$(sort log)" != "$(sort "log-$section")" ]; then
+		grep -qxF "TEST_FULL=1 $command" in-ci || fail ".ci/full lacks the long form of the section $section"
+	fi
+	if [[ ! $section =~ ^(unit|changed|seeds|planted|behavior)$ ]]; then # make test and make check have the first three
 		grep -qxF "$command" in-tiers || fail "no tier has the section $section"
 		[ "$(grep -cxF "$command" in-ci)" = 1 ] || fail ".ci/run must run the section $section once"
 		cat log >>all
@@ -63,15 +78,12 @@ done
 ! grep ' go test ' all | grep -v ' -count=1 ' >&2 || fail "a tier accepts cached results"
 list_tested() { grep -o ' go test .*' "$1" | tr ' ' '\n' | grep '^\./' | sort; }
 [ "$(list_tested log-changed)" = "$(list_tested log-unit)" ] || fail "make check and make test differ in their packages"
-grep -q ' -count=1 .*\./deploy ' log-changed || fail "make check caches a package that starts programs"
-! grep -q ' -count=1 .*\./internal/kv ' log-changed || fail "make check does not cache a pure package"
+grep -q '^tools=on .* -count=1 .*\./deploy ' log-changed || fail "make check caches an edited package"
+! grep -q ' -count=1 .*\./internal/kv ' log-changed || fail "make check does not cache the other packages"
 grep ' go test ' all | grep -v ' -run ' >whole-packages
 while read -r package; do
-	grep -qF " $package " whole-packages || fail "no tier tests $package"
+	grep -q "^tools=on scale=1 .* $package " whole-packages || fail "no tier runs all tests of $package at full scale"
 done <packages
-while read -r package; do
-	grep -q "^tools=on .* $package " whole-packages || fail "no tier runs the tests of $package that need a tool"
-done <need-tools
 while read -r package name; do
 	grep -qE -e "-run [^ ]*[(|]$name[|)].* $package " all || fail "no tier runs $name of $package: check its directive"
 done <declared

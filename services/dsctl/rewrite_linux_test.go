@@ -59,9 +59,9 @@ func TestPauseOfRewritesRenewsTheAppendOnlyFile(t *testing.T) {
 	runOneContainerStore(t, dir, func(db *redis.Client) {
 		const percentage = "auto-aof-rewrite-percentage"
 		get := func(name string) string { return db.ConfigGet(ctx, name).Val()[name] }
-		require.NoError(t, db.ConfigSet(ctx, "appendonly", "yes").Err())
-		require.Equal(t, awaitRewrite(t, db), "ok")
-		for _, value := range []string{"first night", "second night"} {
+		backUp := func(value string) {
+			require.Equal(t, get("appendonly"), "yes")
+			require.Equal(t, readPersistence(t, db, "aof_enabled"), "1")
 			require.NoError(t, db.Set(ctx, "k", value, 0).Err())
 			previous := get(percentage)
 			require.NoError(t, db.ConfigSet(ctx, percentage, "0").Err())
@@ -70,7 +70,12 @@ func TestPauseOfRewritesRenewsTheAppendOnlyFile(t *testing.T) {
 			require.Equal(t, strings.Contains(string(require.ReadFile(t, base)), value), true)
 			require.NoError(t, db.ConfigSet(ctx, percentage, previous).Err())
 		}
+		backUp("first night")
+		require.NoError(t, db.ConfigSet(ctx, "appendonly", "yes").Err())
+		require.Equal(t, awaitRewrite(t, db), "ok")
+		backUp("second night")
 		require.NoError(t, db.ConfigSet(ctx, "appendonly", "no").Err())
+		require.Equal(t, readPersistence(t, db, "aof_enabled"), "0")
 		require.NoError(t, db.ConfigSet(ctx, percentage, "0").Err())
 		require.Equal(t, awaitRewrite(t, db), "ok")
 		require.Equal(t, readPersistence(t, db, "aof_rewrites"), "3")

@@ -62,6 +62,53 @@ func TestChangedWindowSurvivesTheNewDefault(t *testing.T) {
 	}
 }
 
+// The stored changes are also those that release 0.6.0 writes or applies.
+func TestAppendOnlyIsYesUnlessTheOperatorSaysNo(t *testing.T) {
+	var stored []Change
+	for i, c := range []struct {
+		directive, set string // of one start; empty = none
+		shown          string
+		stopWritesFile bool
+		from, to       string
+	}{
+		{"", "", "yes", false, "", ""},
+		{"no", "no", "no", false, "", ""},
+		{"", "yes", "yes", true, "no", "yes"},
+		{"", "", "yes", true, "no", "yes"},
+		{"yes", "", "yes", true, "yes", "yes"},
+		{"yes", "no", "no", false, "yes", "no"},
+		{"yes", "", "no", false, "yes", "no"},
+		{"", "", "yes", false, "no", "no"},
+		{"", "", "yes", false, "no", "no"},
+		{"", "no", "no", false, "no", "NO"},
+		{"", "", "no", false, "no", "NO"},
+		{"no", "yes", "yes", true, "no", "yes"},
+		{"no", "", "yes", true, "no", "yes"},
+	} {
+		s := newAccessServer(t, func(cfg *Config) {
+			cfg.Settings.KeepsRedisFiles = true
+			cfg.Settings.AppendOnly = c.directive == "yes"
+			cfg.Settings.IsAppendOnlyChosen = c.directive != ""
+			cfg.Changed = stored
+			cfg.Store = &fakeStore{save: func(change Change) { stored = []Change{change} }}
+		})
+		if c.set != "" {
+			err := s.settings.set([]resp.Setting{{Name: "appendonly", Value: c.set}})
+			if err != nil {
+				t.Fatalf("start %d: %v", i, err)
+			}
+		}
+		var want []Change
+		if c.from != "" {
+			want = []Change{{"appendonly", c.from, c.to}}
+		}
+		isShown := slices.Contains(s.settings.list(), resp.Setting{Name: "appendonly", Value: c.shown})
+		if !isShown || s.Settings().AppendOnly != c.stopWritesFile || !slices.Equal(stored, want) {
+			t.Fatalf("start %d, %+v: shown %v, file %v, stored %v", i, c, isShown, s.Settings().AppendOnly, stored)
+		}
+	}
+}
+
 func TestSearchSettingsAppearWithSearch(t *testing.T) {
 	const unknown = "-ERR Unknown option or number of arguments for CONFIG SET - 'search-default-dialect'"
 	embedded, _ := startPort(t, nil)

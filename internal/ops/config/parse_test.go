@@ -2,6 +2,7 @@ package config
 
 import (
 	"bytes"
+	"io"
 	"reflect"
 	"slices"
 	"strings"
@@ -325,6 +326,20 @@ func TestOnlyANewDefaultCountsAsReplaced(t *testing.T) {
 	require.Equal(t, findConfig(t, &chosen, "redeliver-window").HasReplacedDefault("2000"), false)
 }
 
+func TestOnlyADirectiveSelectsTheAppendOnlyFile(t *testing.T) {
+	for text, want := range map[string]struct {
+		shown    string
+		usesFile bool
+	}{`save ""`: {"yes", false}, "appendonly yes": {"yes", true}, "appendonly no": {"no", false}} {
+		flags := []string{"--data", t.TempDir(), "--config", require.WriteTempFile(t, text)}
+		s, _, err := StandaloneProgram{KeepsRedisFiles: true}.Parse(flags, io.Discard)
+		require.NoError(t, err)
+		require.Equal(t, findConfig(t, &s.Router, "appendonly").InEffect(), want.shown)
+		require.Equal(t, s.AppendOnly, want.usesFile)
+		require.Equal(t, s.Redis.AppendOnly, want.usesFile)
+	}
+}
+
 // A backup job copies the append-only file once the rewrite that it has asked for is complete. It asks on each run.
 func TestEachRequestForARewriteCounts(t *testing.T) {
 	const percentage = "auto-aof-rewrite-percentage"
@@ -333,7 +348,8 @@ func TestEachRequestForARewriteCounts(t *testing.T) {
 		name, value string
 		asks, isOn  bool
 	}{
-		{percentage, "0", false, false},
+		{"appendonly", "perhaps", false, false},
+		{percentage, "0", true, false},
 		{"appendonly", "yes", true, true},
 		{"appendonly", "YES", true, true},
 		{percentage, "0", true, true},
@@ -342,6 +358,7 @@ func TestEachRequestForARewriteCounts(t *testing.T) {
 		{percentage, "100", false, true},
 		{"appendonly", "perhaps", false, true},
 		{"appendonly", "no", false, false},
+		{percentage, "0", false, false},
 	} {
 		before := r.AppendOnlyRequests
 		findConfig(t, &r, c.name).value.set(c.value)

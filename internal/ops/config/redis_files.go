@@ -41,6 +41,10 @@ func (r *Router) saveRow(whyFixed string) Setting {
 	return Setting{Config: "save", value: value{get: get, set: set}, Fixed: pick(r.KeepsRedisFiles, "", whyFixed)}
 }
 
+// ReportsAppendOnly returns the value of appendonly that clients see. Programs read it to learn whether writes are
+// durable, so it is yes unless the operator has said no.
+func (r *Router) ReportsAppendOnly() bool { return r.AppendOnly || !r.IsAppendOnlyChosen }
+
 // appendOnlyRow is like saveRow. Other stores report yes, because their own logs have every write.
 func (r *Router) appendOnlyRow(whyFixed string) Setting {
 	if !r.KeepsRedisFiles {
@@ -56,10 +60,18 @@ func (r *Router) appendOnlyRow(whyFixed string) Setting {
 		default:
 			return "argument must be 'yes' or 'no'"
 		}
+		r.IsAppendOnlyChosen = true
 		return ""
 	}
-	get := func() string { return pick(r.AppendOnly, "yes", "no") }
-	return Setting{Config: "appendonly", value: value{get: get, set: set}}
+	// The journal has "no" for the default, which release 0.6.0 needs to apply a stored change. A client's no must
+	// differ from that to be stored, so it is in capitals, which that release accepts too.
+	hasDirective := r.IsAppendOnlyChosen
+	get := func() string {
+		overridesDefault := r.IsAppendOnlyChosen && !hasDirective
+		return pick(r.AppendOnly, "yes", pick(overridesDefault, "NO", "no"))
+	}
+	report := func() string { return pick(r.ReportsAppendOnly(), "yes", "no") }
+	return Setting{Config: "appendonly", value: value{get: get, set: set, inEffect: report}}
 }
 
 // appendFileRows returns the parameters with which jobs back up the append-only files. Redis' manual has them set
@@ -69,7 +81,7 @@ func (r *Router) appendFileRows() []Setting {
 	setNumber := percentage.set
 	percentage.set = func(text string) string {
 		fault := setNumber(text)
-		if fault == "" && r.RewritePercentage == 0 && r.AppendOnly {
+		if fault == "" && r.RewritePercentage == 0 && r.ReportsAppendOnly() {
 			r.AppendOnlyRequests++
 		}
 		return fault
@@ -89,6 +101,7 @@ func (r *Router) translateDirectives(list []redisconf.Directive, isFlag func(str
 	p, rest := redisconf.CutPersistence(list)
 	t := redisconf.Translate(rest, isFlag)
 	r.SaveRules, r.AppendOnly, t.Files.AppendOnly = p.Rules, p.AppendOnly, p.AppendOnly
+	r.IsAppendOnlyChosen = p.IsAppendOnlyChosen
 	r.AppendFile, r.AppendDir = t.Files.AppendFile, t.Files.AppendDir
 	r.RewritePercentage = 100 // as in Redis
 	t.Notes = append(t.Notes, p.Notes...)

@@ -123,7 +123,7 @@ func PortParameters(port func() int, maxCommand, maxOutput, maxPubSub int) []Set
 // Get returns a parameter's value in the form that Set takes. The journal stores this form.
 func (s *Setting) Get() string { return s.value.get() }
 
-// InEffect returns the value that CONFIG GET shows. It differs from Get if the host allows less.
+// InEffect returns the value that CONFIG GET shows. It differs from Get if the host allows less, and for appendonly.
 func (s *Setting) InEffect() string {
 	if s.value.inEffect != nil {
 		return s.value.inEffect()

@@ -38,9 +38,10 @@ func ParseSaveRules(text string) (rules SaveRules, ok bool) {
 
 // Persistence says which files a Redis writes.
 type Persistence struct {
-	Rules      SaveRules
-	AppendOnly bool
-	Notes      []string // about the directives that are not applied
+	Rules              SaveRules
+	AppendOnly         bool
+	IsAppendOnlyChosen bool     // a directive has set AppendOnly
+	Notes              []string // about the directives that are not applied
 }
 
 // CutPersistence applies save and appendonly, and returns the directives that remain for Translate. As in
@@ -55,6 +56,7 @@ func CutPersistence(list []Directive) (p Persistence, rest []Directive) {
 			rest = append(rest, d)
 		case d.Name == "appendonly":
 			p.AppendOnly = strings.EqualFold(text, "yes")
+			p.IsAppendOnlyChosen = true
 		case slices.Contains([]string{"", `""`, "''"}, text):
 			p.Rules, hasRules = nil, true
 		case valid:

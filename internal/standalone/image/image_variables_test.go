@@ -41,3 +41,14 @@ func TestArgumentsOfRedisStackReachTheModule(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, redisconf.Translate(directives, func(string) bool { return true }).Flags["search-default-dialect"].Text, "2")
 }
+
+func TestVariableTurnsAppendOnlyOffWithoutBitnamisVolume(t *testing.T) {
+	for value, isChosen := range map[string]bool{"": false, "yes": false, "no": true} {
+		t.Setenv("REDIS_AOF_ENABLED", value)
+		directives, err := readDirectives(nil)
+		require.NoError(t, err)
+		p, _ := redisconf.CutPersistence(directives)
+		require.Equal(t, p.IsAppendOnlyChosen, isChosen)
+		require.Equal(t, p.AppendOnly, false)
+	}
+}

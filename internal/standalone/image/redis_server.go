@@ -147,6 +147,8 @@ func readDirectives(args []string) ([]redisconf.Directive, error) {
 	}
 	if strings.HasPrefix(findVolume(), "/bitnami") {
 		add("AOF_ENABLED", "appendonly", cmp.Or(imageVariable("AOF_ENABLED"), "yes"))
+	} else if strings.EqualFold(imageVariable("AOF_ENABLED"), "no") { // a cache may have no volume
+		add("AOF_ENABLED", "appendonly", "no")
 	}
 	for _, file := range implicitFiles {
 		if _, err := os.Stat(file); !os.IsNotExist(err) && !slices.Contains(args, file) {

@@ -43,7 +43,7 @@ func (k *Keeper) DescribeLog() resp.KeptLog {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	status := k.mu.rewrites.status
-	status.Enabled = k.env.readSettings().AppendOnly
+	status.Enabled = k.env.readSettings().ReportsAppendOnly()
 	status.Rewriting = k.countRequestsLocked() > k.mu.rewrites.served
 	return status
 }

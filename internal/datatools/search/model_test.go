@@ -1,7 +1,6 @@
 package search
 
 import (
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -13,14 +12,18 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/test/draw"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-var seeds = flag.Uint64("seeds", 80, "the number of runs of TestSearchesShowOneMoment")
+// backlogChanges is at least the number of changes that fit into the smaller budget for backlogs.
+const backlogChanges = 20
 
 // maxCalmMillis bounds a search while the store has no fault: about a hundred round trips.
 const maxCalmMillis = 400
 
-// moment is the content of the store from one transaction to the next.
+// moment is the content of the store from one burst of transactions to the next.
 type moment struct {
 	since   int64
 	records map[string]*record
@@ -39,7 +42,7 @@ type model struct {
 // TestSearchesShowOneMoment compares each reply with the states between its call and its arrival. The writers are
 // faster than a round trip, and yet no search may fail.
 func TestSearchesShowOneMoment(t *testing.T) {
-	for seed := range *seeds {
+	for seed := range require.Seeds(t, uint64(80)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { runModel(t, seed, 3*time.Millisecond) })
 		})
@@ -60,6 +63,10 @@ func runModel(t *testing.T, seed uint64, latency time.Duration) {
 	m.breakRate = pick(random, 0, 0.01)
 	pause := pick(random, latency/4, 10*latency)
 	m.rig = startRig(t, store, func(s *indexer) { s.budget.Backlogs = pick[int64](random, 4000, 1<<20) })
+	hasBursts := seed%3 == 1
+	if hasBursts && pause > latency { // a backlog that overflows during each comparison starves the searches
+		m.keys = 2 * backlogChanges
+	}
 	m.create("a")
 	m.create("ab") // overlaps with the other
 
@@ -67,15 +74,24 @@ func runModel(t *testing.T, seed uint64, latency time.Duration) {
 	var writer, searchers sync.WaitGroup
 	writer.Go(func() {
 		for !done.Load() {
-			store.locked(m.writeLocked)
-			pass(pause)
+			writes := 1
+			if hasBursts {
+				writes = draw.Burst(random, backlogChanges)
+			}
+			store.locked(func() { m.writeBurstLocked(writes) })
+			pass(time.Duration(writes) * pause)
 		}
 	})
 	for i, name := range []string{"a", "a", "ab"} {
 		searchers.Go(func() {
+			lags := rand.New(rand.NewPCG(seed, uint64(3+i)))
 			for n := 0; n < 25 && !t.Failed(); n++ {
-				m.checkSearch(name, (n+i)%3 != 0)
-				pass(time.Duration(n%7) * latency)
+				m.checkSearch(name, (n+i)%3 != 0, n%2 == 1)
+				lag := time.Duration(n%7) * latency
+				if hasBursts {
+					lag = time.Duration(draw.Burst(lags, backlogChanges)) * pause
+				}
+				pass(lag)
 			}
 		})
 	}
@@ -84,8 +100,16 @@ func runModel(t *testing.T, seed uint64, latency time.Duration) {
 	writer.Wait()
 	for range 3 { // the remaining keys expire without a write
 		pass(13 * latency)
-		m.checkSearch("a", false)
+		m.checkSearch("a", false, false)
 	}
+}
+
+// writeBurstLocked runs transactions without a cut or a read between them.
+func (m *model) writeBurstLocked(count int) {
+	for range count {
+		m.writeLocked()
+	}
+	m.history = append(m.history, moment{since: readStoreClock(), records: maps.Clone(m.store.records)})
 }
 
 // writeLocked runs one transaction.
@@ -104,7 +128,6 @@ func (m *model) writeLocked() {
 	if m.random.Float64() < m.breakRate {
 		m.store.breakLogLocked()
 	}
-	m.history = append(m.history, moment{since: readStoreClock(), records: maps.Clone(m.store.records)})
 }
 
 func (m *model) pickKey() string {
@@ -130,10 +153,13 @@ func (m *model) addLocked(key string, amount int) {
 	m.store.setLocked(key, r)
 }
 
-func (m *model) checkSearch(name string, withContent bool) {
+func (m *model) checkSearch(name string, withContent, descending bool) {
 	command := "ft.search " + name + " @t:{x} LIMIT 0 100"
 	if !withContent {
 		command += " NOCONTENT"
+	}
+	if descending {
+		command += " SORTBY t DESC" // in which all hits are equal
 	}
 	var first int
 	m.store.locked(func() { first = len(m.history) })
@@ -153,7 +179,7 @@ func (m *model) checkSearch(name string, withContent bool) {
 			until = m.history[i+1].since
 		}
 		for now := max(called, m.history[i].since); now <= until; now++ {
-			want := m.history[i].search(name, withContent, now, m.store.durable)
+			want := m.history[i].search(name, withContent, descending, now, m.store.durable)
 			if got == want {
 				return
 			}
@@ -165,8 +191,11 @@ func (m *model) checkSearch(name string, withContent bool) {
 }
 
 // search returns the reply that the query should have at a time. A key may be hidden only by a durable time.
-func (m moment) search(prefix string, withContent bool, now, durable int64) string {
+func (m moment) search(prefix string, withContent, descending bool, now, durable int64) string {
 	keys := slices.SortedFunc(maps.Keys(m.records), func(a, b string) int { return int(m.records[a].seq) - int(m.records[b].seq) })
+	if descending {
+		slices.Reverse(keys)
+	}
 	var hits []string
 	for _, key := range keys {
 		r := m.records[key]

@@ -156,29 +156,48 @@ func (e *evaluation) matchTerms(n *node, within *roaring.Bitmap) *roaring.Bitmap
 func (e *evaluation) matchPhrase(n *node, candidates *roaring.Bitmap) *roaring.Bitmap {
 	found := roaring.New()
 	for _, f := range n.fields {
-		var phrase []uint32
-		for _, word := range n.children {
-			phrase = append(phrase, e.expand(word, f)...)
-		}
+		found.Or(e.matchPhraseInField(n, f, candidates))
 		if e.err != nil {
 			break
-		}
-		if len(phrase) == len(n.children) {
-			tokens := &e.text(f).tokens
-			found.Or(e.filter(candidates, func(row uint32) bool { return e.hasSequence(tokens.get(row), phrase) }))
 		}
 	}
 	return found
 }
 
-func (e *evaluation) hasSequence(tokens, phrase []uint32) bool {
+func (e *evaluation) matchPhraseInField(n *node, f *field, candidates *roaring.Bitmap) *roaring.Bitmap {
+	defer e.releaseTo(e.held)
+	var phrase [][]uint32
+	for _, word := range n.children {
+		terms := e.expand(word, f)
+		e.hold(sliceBytes(terms))
+		if len(terms) == 0 || e.err != nil {
+			return roaring.New()
+		}
+		phrase = append(phrase, terms)
+	}
+	tokens := &e.text(f).tokens
+	return e.filter(candidates, func(row uint32) bool { return e.hasSequence(tokens.get(row), phrase) })
+}
+
+// hasSequence reports whether the tokens contain a phrase, which has the terms of each word in ascending order.
+func (e *evaluation) hasSequence(tokens []uint32, phrase [][]uint32) bool {
 	e.spend(len(tokens))
-	for ; len(tokens) >= len(phrase); tokens = tokens[1:] {
-		if tokens[0] == phrase[0] && (!e.spend(len(phrase)) || slices.Equal(tokens[:len(phrase)], phrase)) {
+	lowest, highest := phrase[0][0], phrase[0][len(phrase[0])-1]
+	for ; len(tokens) >= len(phrase) && e.err == nil; tokens = tokens[1:] {
+		if tokens[0] < lowest || tokens[0] > highest {
+			continue
+		}
+		e.spend(len(phrase))
+		if slices.EqualFunc(phrase, tokens[:len(phrase)], containsTerm) {
 			return true
 		}
 	}
 	return false
+}
+
+func containsTerm(terms []uint32, term uint32) bool {
+	_, found := slices.BinarySearch(terms, term)
+	return found
 }
 
 func (e *evaluation) matchRange(n *node, within *roaring.Bitmap) *roaring.Bitmap {

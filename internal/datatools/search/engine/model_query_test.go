@@ -39,7 +39,7 @@ func (m *model) generateQuery(depth int) modelQuery {
 	if depth == 0 || m.IntN(4) == 0 {
 		leaves := []func() modelQuery{
 			m.generateTags, m.generateTags, m.generateRange, m.generateCondition,
-			m.generateWordQuery, m.generateWordQuery, m.generatePhrase, m.generateProximity,
+			m.generateWordQuery, m.generateWordQuery, m.generatePhrase, m.generateProximity, m.generateNameQuery,
 		}
 		return pick(m, leaves)()
 	}
@@ -139,7 +139,7 @@ func (m *model) generateCondition() modelQuery {
 func isModelStopword(word string) bool { return word == "the" || word == "and" }
 
 func wordsOf(text string) []string {
-	words := strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return r == ' ' || r == ',' || r == '-' })
+	words := strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return r == ' ' || r == ',' || r == '-' || r == '.' })
 	return slices.DeleteFunc(words, isModelStopword)
 }
 
@@ -240,6 +240,46 @@ func (m *model) generatePhrase() modelQuery {
 	return modelQuery{text, matches, func(d *modelDocument) float64 { return a(d) + b(d) }}
 }
 
+// generateNameQuery returns a name such as INV-1001 without quotes, which may have a star at either end.
+func (m *model) generateNameQuery() modelQuery {
+	name := pick(m, modelNames)
+	if m.IntN(3) == 0 {
+		name = "*" + strings.TrimPrefix(name, "g")
+	}
+	if m.IntN(3) == 0 {
+		name += "*"
+	}
+	scope, includes := m.generateScope()
+	globs := wordsOf(name)
+	fits := func(glob, word string) bool { return must(path.Match(glob, word)) }
+	matches := func(d *modelDocument) bool {
+		for field, values := range d.texts {
+			for _, value := range values {
+				for words := wordsOf(value); includes[field] && len(words) >= len(globs); words = words[1:] {
+					if slices.EqualFunc(globs, words[:len(globs)], fits) {
+						return true
+					}
+				}
+			}
+		}
+		return false
+	}
+	var scores []func(d *modelDocument) float64
+	for _, glob := range globs {
+		scores = append(scores, m.scoreWord(func(field int, word string) bool { return includes[field] && fits(glob, word) }))
+	}
+	return modelQuery{scope + name, matches, sumScores(scores)}
+}
+
+func sumScores(scores []func(d *modelDocument) float64) func(d *modelDocument) float64 {
+	return func(d *modelDocument) (sum float64) {
+		for _, score := range scores {
+			sum += score(d)
+		}
+		return sum
+	}
+}
+
 func (d *modelDocument) positionsOf(test wordTest) (positions []int) {
 	position := 0
 	for field, values := range d.texts {
@@ -276,11 +316,6 @@ func (m *model) generateProximity() modelQuery {
 	return modelQuery{
 		fmt.Sprintf("(%s)=>{$slop: %d; $inorder: %v;}", strings.Join(words, " "), slop, inOrder),
 		func(d *modelDocument) bool { return canComplete(d, nil) },
-		func(d *modelDocument) (sum float64) {
-			for _, score := range scores {
-				sum += score(d)
-			}
-			return sum
-		},
+		sumScores(scores),
 	}
 }

@@ -164,6 +164,30 @@ func (s *scanner) readWord() string {
 	return s.readName()
 }
 
+// readJoinedWords returns the rest of a name such as INV-1001 or gpt-3.5-turbo, after its first word. It consumes
+// nothing unless a digit follows one of the hyphens, because they are negations otherwise.
+func (s *scanner) readJoinedWords() (words []string) {
+	start := s.at
+	hasNumber := false
+	for s.at+1 < len(s.text) {
+		next := s.text[s.at+1]
+		isDigit := '0' <= next && next <= '9'
+		isHyphen := s.sees("-") && !isSeparator[next]
+		isDecimalPoint := s.sees(".") && isDigit && hasNumber
+		if !isHyphen && !isDecimalPoint || len(words) > maxQueryTerms {
+			break
+		}
+		hasNumber = hasNumber || isDigit
+		s.at++
+		words = append(words, s.readName())
+	}
+	if !hasNumber {
+		s.rewind(start)
+		return nil
+	}
+	return words
+}
+
 // readParam returns the value of the parameter whose name is next.
 func (s *scanner) readParam() string {
 	name := s.readName()

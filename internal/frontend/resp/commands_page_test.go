@@ -19,8 +19,8 @@ const commandsPageHeader = `# Commands
 
 The store has %d of the %d commands and subcommands of Redis 7.4 and Valkey 8. [The others](#missing) fail with an
 error that gives the reason. ` + "`COMMAND DOCS`" + ` and [Redis' documentation](https://redis.io/docs/latest/commands/)
-describe the arguments. Unless noted, replies and errors are those of Redis 7. CLUSTER, READONLY, READWRITE and
-ASKING need [--cluster](connecting.md#cluster).
+describe the arguments. [Redis compatibility](redis.md) says which version the replies follow.
+CLUSTER, READONLY, READWRITE and ASKING need [--cluster](connecting.md#cluster).
 
 <!-- This page is generated from the command table by ` + "`go test ./internal/frontend/resp -write`" + `. -->
 `

@@ -91,6 +91,9 @@ func printAdvice(out io.Writer, a *top.Advice) {
 	fmt.Fprintln(out, "With this on all routers it loses none, but a job may run twice (docs/collections.md):")
 	printSetting("DS_REDELIVER", a.Redeliver)
 	printSetting("DS_REDELIVER_ON_CLOSE", a.OnClose)
+	if len(a.OnClose) > 0 {
+		fmt.Fprintln(out, "Leave a queue out of the second list if its workers exit after a job, as with RQ's --max-jobs.")
+	}
 }
 
 // mayUseLMove reports whether the report has queues of RQ that --redeliver names, or is advised to name.

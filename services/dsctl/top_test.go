@@ -79,6 +79,7 @@ func TestTopAdvisesRedelivery(t *testing.T) {
 		{[]any{"ZADD", "retry", 1, "a"}, "retry zset 1 0 - - - - no", true},
 		{[]any{"SADD", "rq:queues", "rq:queue:empty"}, "DS_REDELIVER_ON_CLOSE='rq:queue:*'", true},
 		{[]any{"RPUSH", "rq:queue:mail", 1}, "rq worker default spare", true},
+		{[]any{"SADD", "rq:queues", "rq:queue:mail"}, "if its workers exit after a job", true},
 		{[]any{"SADD", "resque:queues", "empty"}, "Sidekiq, Resque, RQ", true},
 		{[]any{"SADD", "_kombu.binding.e'mail", "x"}, "", true},
 		{[]any{"RPUSH", "e'mail\x06\x163", 1}, "DS_REDELIVER='" + patterns + "'", true},

@@ -6,7 +6,8 @@
 //   - the connection's next pop from a job queue, or QUIT;
 //   - a window in which the connection stays open, after TCP has acknowledged the reply, and at whose end the
 //     client's host still answers;
-//   - an orderly close by the client after that acknowledgement, unless the job returns on close.
+//   - an orderly close by the client after that acknowledgement. A job that returns on close also needs the
+//     default window and a late write: a write command that has arrived 2 s or more after the reply.
 //
 // Neither the acknowledgement alone nor any other command confirms a job: Celery and RQ drop a job that they
 // have read if one of their next commands fails. For the same reason no window ends during CLIENT PAUSE, and a

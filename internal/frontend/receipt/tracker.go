@@ -16,6 +16,9 @@ const (
 	// proxyReportMillis is the time within which a follower has reported a client's lag, or is known to be away. The
 	// shortest window relies on the same.
 	proxyReportMillis = 2000
+	// lateWriteMillis is how far into a job's window a write must arrive to be late. A write 2 s after the reply must
+	// count, but TCP delays an acknowledgement by 40 ms, and ticks of 100 ms round both the start and the arrival.
+	lateWriteMillis = 1750
 )
 
 // CloseMillis is how long a close must go without a reset to count as orderly. A reset follows the end of the input
@@ -26,7 +29,7 @@ const CloseMillis = 400
 type Job struct {
 	ID             uint64 // step.Reply.Delivery
 	End            int64  // position after the reply
-	ReturnsOnClose bool   // an orderly close does not confirm it
+	ReturnsOnClose bool   // an orderly close confirms it only after a late write
 }
 
 // Tracker holds the unconfirmed jobs of one connection. Its methods call confirm once with the ID of each job
@@ -41,6 +44,8 @@ type Tracker struct {
 	proxyAcked    int64 // Tick.ProxyAcked at the last tick
 	heardAt       int64 // value of now from which the client's silence counts
 	claimed       int64 // see ConfirmOnceWritten
+	inputAt       int64 // value of now at the last OnInput
+	wroteAt       int64 // value of inputAt at the last OnWriteCommand
 
 	closing       bool  // see BeginClose
 	closeAt       int64 // value of now at which the close is judged
@@ -64,6 +69,7 @@ type Tick struct {
 	ProxyAcked    int64 // if so, a number that grows with the client's acknowledgements
 	Reset         bool  // the connection has failed
 	AwaitsStore   bool  // the store delays the command that records a job, so neither time nor a close confirms
+	TrustsWrites  bool  // a late write shows that the client has recorded or finished its job
 }
 
 // Len returns the number of unconfirmed jobs.
@@ -92,6 +98,12 @@ func (t *Tracker) OnPop(written int64, confirm func(id uint64)) {
 
 // ConfirmOnceWritten postpones OnPop if a write up to position is in progress, and the client keeps up.
 func (t *Tracker) ConfirmOnceWritten(position int64) { t.claimed = position }
+
+// OnInput records the arrival of the commands that run next. A write that has waited in a pipeline is not late.
+func (t *Tracker) OnInput() { t.inputAt = t.now }
+
+// OnWriteCommand records that one of those commands is a write.
+func (t *Tracker) OnWriteCommand() { t.wroteAt = t.inputAt }
 
 // BeginClose stops all windows, because the connection ends. After CloseMillis, OnTick calls OnOrderlyClose for the
 // output up to position: that which had left when the client's FIN arrived, or 0 for any other end. Only the first
@@ -124,9 +136,21 @@ func (t *Tracker) OnTick(tick Tick, confirm func(id uint64)) (unreachable bool) 
 		t.advanceWindows(tick, confirm)
 		return t.checkSilence(tick) || t.checkProgress(tick)
 	case t.now >= t.closeAt && !tick.AwaitsStore:
+		if tick.TrustsWrites {
+			t.applyLateWrite()
+		}
 		t.OnOrderlyClose(min(t.closePosition, tick.Acked), confirm)
 	}
 	return false
+}
+
+// applyLateWrite lets an orderly close confirm the jobs for which the client's last write was late.
+func (t *Tracker) applyLateWrite() {
+	for i, j := range t.jobs[:t.acked] {
+		if t.wroteAt-j.ackedAt >= lateWriteMillis {
+			t.jobs[i].ReturnsOnClose = false
+		}
+	}
 }
 
 // cancelRecentWindows takes back the acknowledgements that may have come only from a follower's kernel. The others

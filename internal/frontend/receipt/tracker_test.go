@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/test/draw"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -12,15 +13,17 @@ const tickMillis = 100
 
 // model applies the rules to each job separately.
 type model struct {
-	jobs             []*modelJob
-	closing          bool
-	millisSinceClose int64
+	jobs              []*modelJob
+	closing           bool
+	millisSinceClose  int64
+	lateConfirmations int // of jobs that would have returned without a late write
 }
 
 type modelJob struct {
 	Job
-	ackedTicks              int64 // consecutive ticks that found it acknowledged
-	claimed, precedesTheEnd bool
+	ackedTicks                 int64 // consecutive ticks that found it acknowledged
+	claimed, precedesTheEnd    bool
+	hasLateInput, hasLateWrite bool
 }
 
 func (m *model) confirm(isReceived func(*modelJob) bool) (ids []uint64) {
@@ -42,12 +45,16 @@ func (m *model) tick(tick Tick) []uint64 {
 		lagMayConcernIt := tick.ProxyLags && j.ackedTicks*tickMillis < proxyReportMillis
 		j.ackedTicks++
 		if j.End > tick.Acked || lagMayConcernIt {
-			j.ackedTicks = 0
+			j.ackedTicks, j.hasLateInput, j.hasLateWrite = 0, false, false
 		}
 	}
 	ids := m.confirm(func(j *modelJob) bool {
 		byWindow := !m.closing && !tick.AwaitsStore && !tick.Silent && (j.ackedTicks-1)*tickMillis >= tick.WindowMillis
-		byClose := closed && !tick.ProxyLags && j.precedesTheEnd && !j.ReturnsOnClose
+		returnsOnClose := j.ReturnsOnClose && !(j.hasLateWrite && tick.TrustsWrites)
+		byClose := closed && !tick.ProxyLags && j.precedesTheEnd && !returnsOnClose
+		if byClose && j.ReturnsOnClose && !tick.Reset {
+			m.lateConfirmations++
+		}
 		byPop := j.claimed && j.End <= tick.Written
 		return byPop || j.ackedTicks > 0 && !tick.Reset && (byWindow || byClose)
 	})
@@ -58,32 +65,38 @@ func (m *model) tick(tick Tick) []uint64 {
 }
 
 func TestTrackerAgreesWithModel(t *testing.T) {
-	for seed := range uint64(2000) {
+	lateConfirmations := 0
+	for seed := range require.Seeds(t, uint64(2000)) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		var tracker Tracker
 		var m model
 		var appended, started, written, acked int64
-		window := rng.Int64N(40) * tickMillis
-		for id := uint64(1); id < 100; id++ {
+		window := rng.Int64N(101) * tickMillis
+		event, repeats := 0, 0
+		for id := uint64(1); id < 400; id++ {
+			if repeats == 0 {
+				event, repeats = rng.IntN(60), draw.Burst(rng, proxyReportMillis/tickMillis)
+			}
+			repeats--
 			started += rng.Int64N(appended - started + 1)
 			written += rng.Int64N(started - written + 1)
 			acked += rng.Int64N(written - acked + 1)
 			var got, want []uint64
 			confirm := func(id uint64) { got = append(got, id) }
-			switch event := rng.IntN(60); {
-			case event < 15:
+			switch {
+			case event < 13:
 				appended += 1 + rng.Int64N(3)
 				job := Job{id, appended, rng.IntN(2) == 0}
 				tracker.Add(job)
 				m.jobs = append(m.jobs, &modelJob{Job: job})
-			case event < 18:
+			case event < 15:
 				tracker.OnPop(written, confirm)
 				tracker.ConfirmOnceWritten(started)
 				want = m.confirm(func(j *modelJob) bool { return j.End <= written })
 				for _, j := range m.jobs {
 					j.claimed = j.End <= started
 				}
-			case event == 18:
+			case event < 19:
 				tracker.BeginClose(started)
 				for _, j := range m.jobs {
 					j.precedesTheEnd = j.precedesTheEnd || !m.closing && j.End <= started
@@ -95,17 +108,60 @@ func TestTrackerAgreesWithModel(t *testing.T) {
 					j.precedesTheEnd = false
 				}
 				m.closing = true
+			case event < 28 && !m.closing:
+				tracker.OnInput()
+				for _, j := range m.jobs {
+					j.hasLateInput = (j.ackedTicks-1)*tickMillis >= lateWriteMillis
+				}
+			case event < 36:
+				tracker.OnWriteCommand()
+				for _, j := range m.jobs {
+					j.hasLateWrite = j.hasLateInput
+				}
 			default:
 				tick := Tick{
 					ElapsedMillis: tickMillis, WindowMillis: window, Written: written, Acked: acked,
 					Silent: rng.IntN(4) == 0, ProxyLags: rng.IntN(20) == 0, Reset: rng.IntN(50) == 0,
-					AwaitsStore: rng.IntN(10) == 0,
+					AwaitsStore: rng.IntN(10) == 0, TrustsWrites: rng.IntN(4) != 0,
 				}
 				require.Equal(t, tracker.OnTick(tick, confirm), false)
 				want = m.tick(tick)
 			}
 			if !slices.Equal(got, want) || tracker.Len() != len(m.jobs) {
 				t.Fatalf("seed %d, event %d: confirmed %v and kept %d, want %v and %d", seed, id, got, tracker.Len(), want, len(m.jobs))
+			}
+		}
+		lateConfirmations += m.lateConfirmations
+	}
+	if require.IsFullScale(t) && lateConfirmations == 0 {
+		t.Error("no close has followed a late write")
+	}
+}
+
+// The reply and the write can fall anywhere between two ticks.
+func TestWriteIsLateAfterTwoSeconds(t *testing.T) {
+	const delayedAckMillis = 40
+	for delay, want := range map[int64]bool{1: false, 1700: false, 2000: true, 9000: true} {
+		for repliedAt := range int64(tickMillis) {
+			var tracker Tracker
+			tracker.Add(Job{End: 1, ReturnsOnClose: true})
+			tick, confirmed := Tick{ElapsedMillis: tickMillis, WindowMillis: 10_000, TrustsWrites: true}, false
+			for now := repliedAt; tracker.Len() > 0; now++ {
+				switch now - repliedAt {
+				case delayedAckMillis:
+					tick.Acked = 1
+				case delay:
+					tracker.OnInput()
+					tracker.OnWriteCommand()
+				case 9500:
+					tracker.BeginClose(1)
+				}
+				if now%tickMillis == 0 {
+					tracker.OnTick(tick, func(uint64) { confirmed = true })
+				}
+			}
+			if confirmed != want {
+				t.Fatalf("reply at %d ms, write %d ms later: confirmed is %v", repliedAt, delay, confirmed)
 			}
 		}
 	}

@@ -21,6 +21,8 @@ type jobState struct {
 	replies  []pendingJob // not taken yet
 	popsEnd  uint64       // 1 + the sequence number of the latest pop from a job queue
 	confirms bool         // see TakeConfirmation
+	wrote    bool         // see TakeWrite
+	refused  bool         // the store has refused a command since the last pop that confirmed
 	held     bool         // see HoldPops
 	quits    bool         // see QuitAtHeldPop
 	move     moveState
@@ -40,7 +42,7 @@ const (
 // so it confirms only after a job that a script took.
 func (j *jobState) notePop(isScript bool) {
 	if !isScript || j.move == moving {
-		j.confirms = true
+		j.confirms, j.refused = true, false
 	}
 	j.move = notMoving
 }
@@ -48,14 +50,22 @@ func (j *jobState) notePop(isScript bool) {
 // noteError handles the prefix of an error reply. An error in the command itself would recur for ever, so only
 // the store's refusals count.
 func (j *jobState) noteError(prefix []byte) {
-	if j.move != moving || string(prefix) == "ERR" {
+	if j.popsEnd == 0 || !isRefusal(prefix) {
 		return
 	}
+	j.refused = true
+	if j.move == moving {
+		j.move = mustReturn
+	}
+}
+
+func isRefusal(prefix []byte) bool {
 	for k := range fault.Kind(fault.NumKinds) {
 		if k.Prefix() == string(prefix) {
-			j.move = mustReturn
+			return k.Prefix() != "ERR"
 		}
 	}
+	return false
 }
 
 // MustReturnJobs reports whether the store has refused a command since a script took a job, or a pause has dropped
@@ -125,6 +135,17 @@ func (s *Session) TakeConfirmation() bool {
 	s.client.jobs.confirms = false
 	return confirms
 }
+
+// TakeWrite reports whether a write, a script or a transaction with a write has started since the last call.
+func (s *Session) TakeWrite() bool {
+	wrote := s.client.jobs.wrote
+	s.client.jobs.wrote = false
+	return wrote
+}
+
+// IsServedSincePop reports whether the store has answered every command since the last pop, and has refused none.
+// Otherwise a worker may have dropped its job, and its last write may only record its own exit.
+func (s *Session) IsServedSincePop() bool { return !s.client.jobs.refused && s.replies.len() == 0 }
 
 // HasBufferedCommands reports whether earlier input still waits to be executed.
 func (s *Session) HasBufferedCommands() bool { return s.parked }

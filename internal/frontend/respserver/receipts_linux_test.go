@@ -218,6 +218,89 @@ func TestDelayedRecordKeepsAJob(t *testing.T) {
 	}
 }
 
+// A worker takes a job that returns on close, and closes after 2 s.
+func TestCloseConfirmsAJobAfterALateWrite(t *testing.T) {
+	const write, refusal = "SET k v", `EVAL "return {err='NOSERVER x'}" 1 k`
+	for name, c := range map[string]struct {
+		beforePop, early, late []string // commands whose replies have one line
+		pipelined              string   // it is sent at once, and answered after 2 s
+		unanswered             string
+		confirmed              int64
+	}{
+		"write":                       {late: []string{write}, confirmed: 1},
+		"write before a read":         {late: []string{write, "EXISTS k"}, confirmed: 1},
+		"script":                      {late: []string{`EVAL "return redis.call('DEL', KEYS[1])" 1 k`}, confirmed: 1},
+		"transaction":                 {late: []string{"MULTI", write, "EXEC"}, confirmed: 1},
+		"write after own errors":      {early: []string{"GET", "EVALSHA x 0", write, "LLEN k"}, late: []string{write}, confirmed: 1},
+		"refusal for an earlier job":  {beforePop: []string{"RPOP q", refusal}, late: []string{write}, confirmed: 1},
+		"no command":                  {},
+		"early write, late reads":     {early: []string{write}, late: []string{"PING", "EXISTS k"}},
+		"open transaction":            {late: []string{"MULTI", write}},
+		"write after a refusal":       {early: []string{refusal}, late: []string{write}},
+		"write behind a slow command": {pipelined: "BLPOP other 0\r\n" + write},
+		"unanswered write":            {unanswered: write},
+		"longer window":               {early: []string{"CONFIG SET redeliver-window 60000"}, late: []string{write}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, e := startPort(t, func(c *Config) {
+				withJobQueue(c)
+				c.Settings.RedeliverOnClose = c.Settings.Redeliver
+				c.Settings.RedeliverMillis = config.DefaultRedeliverWindow.Milliseconds()
+			})
+			near, far, err := netpoll.Pair() // a Unix socket is never silent
+			require.NoError(t, err)
+			defer near.Close()
+			s.serveConn(far)
+			worker := newTestClient(t, near)
+			run := func(commands ...string) {
+				for _, command := range commands {
+					worker.send(command + "\r\n")
+					worker.line()
+				}
+			}
+			hold := func(command string) {
+				e.holdReplies()
+				worker.send(command + "\r\n")
+				<-e.arrived
+			}
+			run(c.beforePop...)
+			run("LPUSH q j", "LPUSH other j")
+			conn := popJob(e, worker)
+			conn.mu.Lock()
+			conn.mu.jobs.watched = true // only the test ticks
+			conn.mu.Unlock()
+			e.release()
+			flushAll(map[Replies]bool{conn: true})
+			worker.want("$1", "j")
+			run("PING") // the job's reply now counts as written
+			s.tickReceipts([]*Conn{conn}, 0)
+			run(c.early...)
+			if c.pipelined != "" {
+				hold(c.pipelined)
+			}
+			s.tickReceipts([]*Conn{conn}, 2000)
+			if c.pipelined != "" {
+				e.release()
+				worker.want("*2", "$5", "other", "$1", "j", "+OK")
+			}
+			run(c.late...)
+			if c.unanswered != "" {
+				hold(c.unanswered)
+				defer e.release()
+			}
+			require.NoError(t, near.Close())
+			require.Eventually(t, "the input has ended", func() bool {
+				conn.mu.Lock()
+				defer conn.mu.Unlock()
+				return conn.mu.session.InputEnded()
+			})
+			s.tickReceipts([]*Conn{conn}, receipt.CloseMillis)
+			require.Equal(t, conn.isDelivering(), false)
+			require.Equal(t, e.confirmedJobs.Load(), c.confirmed)
+		})
+	}
+}
+
 func TestFollowerReportsOnEachOfItsClients(t *testing.T) {
 	follower := resp.Router{
 		LaggingClients: map[string]int64{"b:1": 0, "d:1": 7}, SilentClients: []string{"a:1", "b:1", "e:1"},

@@ -33,7 +33,7 @@ func (r *Router) redeliveryRows() []Setting {
 			initial: DefaultRedeliverWindow.String(), formerDefault: "2000", agree: true, compared: compareWindow,
 			help: "Time after which a job counts as received if its client still answers, {range}. CONFIG has it in milliseconds."},
 		{flag: "redeliver-on-close", Config: "redeliver-on-close", value: onClose, placeholder: "PATTERN,...", agree: true, compared: onClose.format,
-			help: "Those job queues whose jobs also return if the client closes its connection within that time; true = all. Use it for Celery and RQ, but not for Sidekiq."},
+			help: "Those job queues whose jobs also return if the client closes its connection within that time; true = all. With the default window, a write 2s or more after the pop prevents that. Use it for Celery and RQ, but not for Sidekiq or for workers that exit after a job."},
 	}
 }
 

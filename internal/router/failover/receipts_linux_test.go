@@ -116,9 +116,8 @@ func TestEndOfConnectionReturnsUnconfirmedJobs(t *testing.T) {
 	}
 }
 
-// A TLS client sends close_notify even if it leaves a reply unread. Only the reset that follows shows that.
-func TestCloseNotifyConfirmsOnlyAJobThatWasRead(t *testing.T) {
-	t.Parallel()
+// prepareWithTLSPorts also returns the configuration for a client of those ports.
+func prepareWithTLSPorts(t *testing.T) (*store, *tls.Config) {
 	dir, s := t.TempDir(), prepare(t)
 	require.Success(t)(certs.Generate(dir, []string{"127.0.0.1"}))
 	secure, err := certs.Client(filepath.Join(dir, certs.CAFile), "", "")
@@ -128,6 +127,45 @@ func TestCloseNotifyConfirmsOnlyAJobThatWasRead(t *testing.T) {
 		c.TLSPort = testbed.FreePort().String()
 		c.TLS = certs.Files{Cert: filepath.Join(dir, certs.CertFile), Key: filepath.Join(dir, certs.KeyFile)}
 	}
+	return s, secure
+}
+
+// Each worker waits in BLPOP in place of its job, for twice the 2 s after which a write is late.
+//
+//test:timing
+func TestLateWriteCountsThroughFollowersAndTLS(t *testing.T) {
+	s, secure := prepareWithTLSPorts(t)
+	_, db, lead, follower := runWithJobQueues(t, s)
+	ctx := t.Context()
+	require.NoError(t, db.Do(ctx, "CONFIG", "SET", "redeliver-window", config.DefaultRedeliverWindow.Milliseconds()).Err())
+	lastCommands := map[net.Conn]string{}
+	for _, n := range []int{lead, follower} {
+		for _, command := range []string{"DEL", "EXISTS"} {
+			plain, _, _ := s.command(n, "PING")
+			encrypted, err := tls.Dial("tcp", s.cfg[n].Router.TLSPort, secure)
+			require.NoError(t, err)
+			lastCommands[plain], lastCommands[encrypted] = command, command
+		}
+	}
+	for worker, command := range lastCommands {
+		require.NoError(t, db.LPush(ctx, "close:"+command, "j").Err())
+		s.exchange(worker, "RPOP close:"+command, "$1\r\nj\r\n")
+		s.exchange(worker, "BLPOP absent 4", "")
+	}
+	for worker, command := range lastCommands {
+		require.ReadText(t, worker, "*-1\r\n")
+		s.exchange(worker, command+" absent", ":0\r\n")
+		require.NoError(t, worker.Close())
+	}
+	s.awaitInfo(db, "jobs_in_delivery:0")
+	require.Equal(t, db.LLen(ctx, "close:DEL").Val(), 0)
+	require.Equal(t, db.LLen(ctx, "close:EXISTS").Val(), 4)
+}
+
+// A TLS client sends close_notify even if it leaves a reply unread. Only the reset that follows shows that.
+func TestCloseNotifyConfirmsOnlyAJobThatWasRead(t *testing.T) {
+	t.Parallel()
+	s, secure := prepareWithTLSPorts(t)
 	_, db, lead, follower := runWithJobQueues(t, s)
 	for _, n := range []int{lead, follower} {
 		for key, returned := range map[string]int64{"q:read": 0, "q:unread": 1} {

@@ -6,9 +6,24 @@ cd "$(dirname "$0")/.."
 deploy/compose --check
 deploy/base-image.sh
 deploy/base-image.sh "$(sed -n 's/^ARG BASE_IMAGE=//p' deploy/Dockerfile.standalone)"
-# The build context has no Git repository. A build from a source archive reports no commit.
-commit=$(git describe --always --exclude='*' --abbrev=12 --dirty 2>/dev/null || true)
-date=$(TZ=UTC git log -1 --date=format-local:%Y-%m-%dT%H:%M:%SZ --format=%cd 2>/dev/null || true)
+# The images report the last commit that changed their sources, so a change to tests or docs rebuilds nothing.
+# A build from a source archive reports no commit.
+sources=(.dockerignore Dockerfile.router Dockerfile.server deploy/Dockerfile.standalone)
+while read -r pattern; do
+	case $pattern in
+	'' | '#'* | '*') ;;
+	'!'*) sources+=("${pattern#!}") ;;
+	*) sources+=(":(exclude,glob)$pattern" ":(exclude,glob)$pattern/**") ;;
+	esac
+done <.dockerignore
+format_last_commit() {
+	TZ=UTC git log -1 --no-show-signature --abbrev=12 --date=format-local:%Y-%m-%dT%H:%M:%SZ --format="$1" \
+		-- "${sources[@]}" 2>/dev/null || true
+}
+commit=$(format_last_commit %h)
+date=$(format_last_commit %cd)
+changes=$(git status --porcelain -- "${sources[@]}" 2>/dev/null || true)
+[[ -z $commit || -z $changes ]] || commit+=-dirty
 version=$(sed -n 's/^const Release = "\(.*\)"$/\1/p' internal/sys/build/version.go)
 # Show the build output only on failure.
 log=$(mktemp)

@@ -123,8 +123,9 @@ compat: # Checks compatibility with every release: volumes, archives, backups, l
 clients: # Runs a dozen client libraries against the store, also through failovers (make deps CLIENTS=1)
 	DS_CLIENTS=all $(NOSYNC) go test -count=1 -timeout 20m -v -run Clients ./internal/test/rediscompat
 
-e2e: images # Runs the e2e suite on containers
-	TEST_E2E=1 go test -count=1 -timeout 10m -v ./e2e/...
+# The tests limit their own waits, on a clock that allows for a busy machine. -timeout only ends a run that hangs.
+e2e: images $(VERSITYGW_DIR)/versitygw # Runs the whole e2e suite on containers; ARGS go to go test, such as ARGS='-run Swarm'
+	$(BUILD_ENV) TEST_E2E=1 exec go test -vet=off -count=1 -parallel 4 -timeout 1h -v ./e2e $(ARGS)
 
 chaos: images # Kills servers and the router under load, or with SCENARIO=hiccups pauses them; SEED= DURATION=
 	go run ./chaos --no-build $(if $(SEED),--seed $(SEED)) $(if $(SCENARIO),--scenario $(SCENARIO)) $(if $(DURATION),--duration $(DURATION))

@@ -49,7 +49,7 @@ build_image() {
 			sed -E 's,^COPY --from=layout .*,ADD layout.tar /,; /^COPY/{s/ --from=[a-z]+//; s, /out/, /,g}'
 		echo "COPY licenses /licenses"
 	} >"$context/Dockerfile"
-	docker build --platform "linux/$arch" --tag "$image" --build-arg "VERSION=$version" --build-arg "COMMIT=$commit" \
+	docker build --force-rm --platform "linux/$arch" --tag "$image" --build-arg "VERSION=$version" --build-arg "COMMIT=$commit" \
 		--build-arg "DATE=$date" "$context" >"$work/log" 2>&1 || no "$(cat "$work/log")"
 	[ "$(docker image inspect -f '{{.Architecture}}' "$image")" = "$arch" ] || no "Docker did not build $image for $arch"
 	docker save "$image" >"$dist/image-$1-$version-$arch.tar"
@@ -72,7 +72,7 @@ add_busybox() {
 	(cd "$apt" && apt-get "${options[@]}" update && apt-get "${options[@]}" download busybox-static &&
 		dpkg-deb -x ./*.deb files) >"$work/log" 2>&1 || no "there is no BusyBox for $arch: $(cat "$work/log")"
 	install "$(find "$apt/files" -type f -path '*/bin/busybox')" "$root/bin/"
-	for applet in $(docker run --rm "$busybox" /bin/busybox --list); do
+	for applet in $(docker run --rm --label "ds.release=$prefix$version" "$busybox" /bin/busybox --list); do
 		[ "$applet" = busybox ] || ln -s busybox "$root/bin/$applet"
 	done
 	tar -rf "$context/layout.tar" --owner=0 --group=0 --numeric-owner -C "$root" .
@@ -99,9 +99,9 @@ build_images() {
 
 	busybox=$(sed -n 's/^ARG BASE_IMAGE=//p' $standalone)
 	deploy/base-image.sh "$busybox"
-	layout=$(docker build --quiet --target layout --build-arg "GO_IMAGE=$busybox" --build-arg "PROGRAMS_IMAGE=$busybox" - \
+	layout=$(docker build --force-rm --quiet --target layout --build-arg "GO_IMAGE=$busybox" --build-arg "PROGRAMS_IMAGE=$busybox" - \
 		<$standalone 2>"$work/log") || no "$(cat "$work/log")"
-	docker run --rm "$layout" tar -c -C /out . >"$context/layout.tar"
+	docker run --rm --label "ds.release=$prefix$version" "$layout" tar -c -C /out . >"$context/layout.tar"
 	add_busybox
 	{
 		echo "This image contains BusyBox, under the GNU General Public License, version 2. Run busybox for its version."

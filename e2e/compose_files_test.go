@@ -18,10 +18,12 @@ import (
 
 // TestFourthServer also checks that containers become healthy long before the default interval of five
 // minutes.
+//
+//test:full
 func TestFourthServer(t *testing.T) {
 	parallelDockerTest(t)
 	ctx := context.Background()
-	s, err := testbed.NewContainers(ctx, "..", "ds-e2e", "deploy/fourth-server.yml")
+	s, err := testbed.NewContainers(ctx, "..", runID, "deploy/fourth-server.yml")
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, s.Destroy(ctx)) })
 	s.Set("DS_HEALTH_INTERVAL=")
@@ -31,17 +33,20 @@ func TestFourthServer(t *testing.T) {
 			"--filter", "label=com.docker.compose.project="+s.Project).Output()
 		return strings.Count(string(out), "(healthy)") == 5, fmt.Sprint(string(out), err)
 	}))
-	require.NoError(t, testbed.Until(ctx, waitTimeout, "the router lists server 3", func(ctx context.Context) (bool, string) {
+	// On a busy host, Compose needs longer to start than the context of one attempt lasts.
+	require.NoError(t, testbed.Until(ctx, waitTimeout, "the router lists server 3", func(context.Context) (bool, string) {
 		out, err := s.Compose(ctx, "exec", "-T", "router", "/dsctl", "servers")
 		return regexp.MustCompile(`(?m)^ *3 `).MatchString(out), fmt.Sprint(out, err)
 	}))
 }
 
 // TestPlainComposeKeepsThePassword checks the Compose files without deploy/compose.
+//
+//test:full
 func TestPlainComposeKeepsThePassword(t *testing.T) {
 	parallelDockerTest(t)
 	for file, routers := range map[string]int{"deploy/three-routers.yml": 3, "deploy/fourth-server.yml": 1} {
-		s, err := testbed.NewContainers(t.Context(), "..", "ds-e2e", file)
+		s, err := testbed.NewContainers(t.Context(), "..", runID, file)
 		require.NoError(t, err)
 		s.Set("DS_REQUIREPASS_FILE=./password", "DS_OVERRIDE_CHECKED=")
 		out, err := s.Compose(t.Context(), "config")
@@ -56,31 +61,35 @@ func TestPlainComposeKeepsThePassword(t *testing.T) {
 }
 
 // TestPlainComposeWithoutPassword checks that a router starts, unless Compose has skipped an override file.
+//
+//test:full
 func TestPlainComposeWithoutPassword(t *testing.T) {
 	parallelDockerTest(t)
 	ctx, dir := context.Background(), t.TempDir()
 	require.NoError(t, os.Chmod(dir, 0o755))
 	require.NoError(t, exec.CommandContext(ctx, "cp", "-r", "../docker-compose.yml", "../deploy", dir).Run())
-	s, err := testbed.NewContainers(ctx, dir, "ds-e2e", "deploy/three-routers.yml", "deploy/fourth-server.yml")
+	s, err := testbed.NewContainers(ctx, dir, runID, "deploy/three-routers.yml", "deploy/fourth-server.yml")
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, s.Destroy(ctx)) })
 	s.Set("DS_OVERRIDE_CHECKED=")
 	require.Success(t)(s.Compose(ctx, "up", "-d", "--no-deps", "router"))
-	require.NoError(t, testbed.Until(ctx, waitTimeout, "the router runs", func(ctx context.Context) (bool, string) {
+	require.NoError(t, testbed.Until(ctx, waitTimeout, "the router runs", func(context.Context) (bool, string) {
 		out, err := s.Compose(ctx, "exec", "-T", "router", "/router", "healthcheck")
 		return err == nil, fmt.Sprint(out, err)
 	}))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "docker-compose.override.yml"), nil, 0o600))
-	limited, cancel := context.WithTimeout(ctx, waitTimeout)
+	limited, cancel := testbed.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	_, err = s.Compose(limited, "run", "--rm", "--no-deps", "-T", "router-1")
 	require.ErrorContains(t, err, "the project has docker-compose.override.yml")
 }
 
 // Compose recreates a container whose hash has changed.
+//
+//test:full
 func TestFourthServerLeavesTheRouterRunning(t *testing.T) {
 	parallelDockerTest(t)
-	s, err := testbed.NewContainers(t.Context(), "..", "ds-e2e")
+	s, err := testbed.NewContainers(t.Context(), "..", runID)
 	require.NoError(t, err)
 	before, err := s.Compose(t.Context(), "config", "--hash", "router")
 	require.NoError(t, err)
@@ -92,10 +101,12 @@ func TestFourthServerLeavesTheRouterRunning(t *testing.T) {
 
 // TestPublishedPorts checks that every router publishes its client and ops ports, and a TLS port only with
 // TLS.
+//
+//test:full
 func TestPublishedPorts(t *testing.T) {
 	parallelDockerTest(t)
 	for tlsPort, want := range map[string][]string{"": {"6379", "8400"}, "6390": {"6379", "8400", "6390"}} {
-		s, err := testbed.NewContainers(t.Context(), "..", "ds-e2e", "deploy/three-routers.yml", "deploy/fourth-server.yml")
+		s, err := testbed.NewContainers(t.Context(), "..", runID, "deploy/three-routers.yml", "deploy/fourth-server.yml")
 		require.NoError(t, err)
 		s.Set("DS_TLS_PORT=" + tlsPort)
 		out, err := s.Compose(t.Context(), "config")

@@ -3,9 +3,7 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"net/netip"
-	"os"
 	"testing"
 
 	"github.com/moby/moby/api/types/container"
@@ -28,15 +26,15 @@ const (
 type containerFactory struct {
 	t       *testing.T
 	network *testcontainers.DockerNetwork
-	name    string // prefix of the volume names
+	name    string // prefix of the names of containers and volumes
 }
 
 // up starts a router with the given flags and its servers, and waits until they are in sync.
 func up(t *testing.T, flags ...string) *store {
 	t.Helper()
-	m := &containerFactory{t: t, name: fmt.Sprintf("ds-e2e-%d-%08x", os.Getpid(), rand.Uint32())}
+	m := &containerFactory{t: t, name: newName()}
 	var err error
-	m.network, err = network.New(context.Background())
+	m.network, err = network.New(context.Background(), network.WithLabels(map[string]string{"ds.store": m.name}))
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, m.network.Remove(context.Background())) })
 
@@ -57,6 +55,7 @@ func (m *containerFactory) start(service, image string, more ...testcontainers.C
 	m.t.Helper()
 	volume, secret := m.name+"-"+service, m.name+"-secret"
 	c, err := testcontainers.Run(context.Background(), image, append([]testcontainers.ContainerCustomizer{
+		testcontainers.WithName(volume),
 		network.WithNetwork([]string{service}, m.network),
 		testcontainers.WithMounts(testcontainers.VolumeMount(volume, "/data"), testcontainers.VolumeMount(secret, "/secret")),
 	}, more...)...)

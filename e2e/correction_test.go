@@ -37,6 +37,33 @@ func TestEarlyCorrection(t *testing.T) {
 	})
 }
 
+// TestBuffer checks that the router keeps the writes that no replica can take, also through its own crash.
+func TestBuffer(t *testing.T) {
+	parallelDockerTest(t)
+	s := up(t)
+	const key = "key"
+	placement, err := robustness.QueryPlacement(s.ctx, s.Clients, map[int][]string{0: {key}})
+	require.NoError(t, err)
+	replicas := placement[load.Name(0, key)][:testbed.Replicas]
+	for _, server := range replicas {
+		s.takeDown(s.Kill, server)
+	}
+	require.NoError(t, s.client.Set(s.ctx, key, "value", 0).Err())
+	if s.counter(testbed.Buffered) == 0 {
+		t.Error("the write was not buffered")
+	}
+	require.NoError(t, s.Kill(s.ctx, schedule.Router))
+	require.NoError(t, s.Start(s.ctx, schedule.Router))
+	for _, server := range replicas {
+		require.NoError(t, s.Start(s.ctx, schedule.Server(server)))
+	}
+	s.converged()
+	for _, server := range replicas {
+		s.awaitReplicaKind(key, server, "live")
+	}
+	require.Equal(t, s.client.Get(s.ctx, key).Val(), "value")
+}
+
 // TestLateCorrection checks read repair: a read restores a key that a server has silently lost.
 func TestLateCorrection(t *testing.T) {
 	parallelDockerTest(t)

@@ -3,6 +3,10 @@
 // Each test creates and removes its own router, servers, network and volumes. The tests need Docker and
 // fresh images, so they are skipped unless TEST_E2E=1, which "make test-e2e" sets.
 //
+// The tests run in a child process. However that ends, its supervisor kills the processes that the tests have started,
+// and removes the Docker objects that have the run's random ID in their name or in a label. So a test must name each
+// object with newName, and each Compose project with runID.
+//
 // The suite also runs the manual's Compose commands. After "make images", these commands test a stream and
 // a queue of 2 GB in containers of 512 MiB. The second needs root.
 //

@@ -20,12 +20,9 @@ import (
 // processes share, so that it has its own address and ports. It returns their client addresses, and an
 // environment in which ssh reaches them.
 func threeHosts(t *testing.T, home string) (clients, env []string) {
-	name, tools := fmt.Sprint("ds-hosts-", os.Getpid()), t.TempDir()
-	docker := func(args ...string) error { return command(waitTimeout, "docker", args...) }
+	name, tools := newName(), t.TempDir()
 	require.NoError(t, docker("network", "create", name))
-	t.Cleanup(func() {
-		require.NoError(t, command(waitTimeout, "sh", "-c", "of='-q -f name="+name+"-'; docker rm -f $(docker ps -a $of); docker volume rm $(docker volume ls $of); docker network rm "+name))
-	})
+	t.Cleanup(func() { require.NoError(t, removeObjects(name)) })
 	for n := range 3 {
 		host, port := fmt.Sprint("host-", n), testbed.FreePort().String()
 		clients = append(clients, port)
@@ -57,6 +54,8 @@ exec docker "$@"`,
 
 // TestSeveralHosts runs the commands of docs/installation.md and docs/recovery.md. The store must survive the loss
 // of a host, and the page's recovery procedure must handle the loss of two routers' disks.
+//
+//test:full
 func TestSeveralHosts(t *testing.T) {
 	parallelDockerTest(t)
 	blocks, err := doctest.Blocks("..")

@@ -15,6 +15,8 @@ import (
 // Many clients at once read, and then patch, every value in a document of 5 MB. Each client has its own
 // document. No container may exceed its memory limit from docker-compose.yml. DS_DOCUMENT_CLIENTS=100 takes
 // a minute on an idle machine.
+//
+//test:full
 func TestRecursivePathsInLargeDocuments(t *testing.T) {
 	needDocker(t)
 	clients, err := strconv.Atoi(os.Getenv("DS_DOCUMENT_CLIENTS"))

@@ -22,6 +22,8 @@ import (
 // A queue survives a failover, and is drained, filled again and deleted, in containers of 512 MiB.
 // DS_LIST_JOBS=10000000 makes it four times as large as each of them. The test needs an idle machine, and
 // root to read the volumes.
+//
+//test:full
 func TestListLargerThanMemory(t *testing.T) {
 	needDocker(t)
 	jobs, err := strconv.Atoi(os.Getenv("DS_LIST_JOBS"))
@@ -29,7 +31,7 @@ func TestListLargerThanMemory(t *testing.T) {
 		t.Skip("skipped: DS_LIST_JOBS is not set")
 	}
 	ctx := context.Background()
-	c, err := testbed.NewContainers(ctx, "..", "ds-e2e", "e2e/testdata/small-memory.yml")
+	c, err := testbed.NewContainers(ctx, "..", runID, "e2e/testdata/small-memory.yml")
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, c.Destroy(ctx)) })
 	c.AddRouters()

@@ -25,6 +25,8 @@ const (
 
 // A stream is filled, read at random places, consumed in part and trimmed by half, in containers of 512 MiB.
 // DS_STREAM_ENTRIES=20000000 makes it four times as large as each of them.
+//
+//test:full
 func TestStreamLargerThanMemory(t *testing.T) {
 	parallelDockerTest(t)
 	entries, err := strconv.Atoi(os.Getenv("DS_STREAM_ENTRIES"))

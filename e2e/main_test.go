@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -14,32 +16,51 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-// joinedSwarm is set if TestSwarm has put the engine into a Swarm.
-var joinedSwarm bool
-
 func TestMain(m *testing.M) {
+	if isEnabled() && runID == "" {
+		err := superviseTests()
+		if err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		return
+	}
 	load.SilenceRedisLog()
 	log.SetDefault(log.NewNoopLogger())
 	// By default, testcontainers starts a reaper from an image that may be unavailable, and assumes a
 	// remote Docker host when it runs inside a container.
 	os.Setenv("TESTCONTAINERS_RYUK_DISABLED", "true")
 	os.Setenv("TESTCONTAINERS_HOST_OVERRIDE", "127.0.0.1")
-	if m.Run(); joinedSwarm {
-		if err := command(waitTimeout, "docker", "swarm", "leave", "--force"); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
+	// docker-compose 1.29.2 times out after 60 s, which is too short on a busy host.
+	os.Setenv("COMPOSE_HTTP_TIMEOUT", "300")
+	m.Run()
+}
+
+func isEnabled() bool { return os.Getenv("TEST_E2E") == "1" }
+
+// readOutput runs a command, and returns its trimmed stdout.
+func readOutput(limit time.Duration, name string, args ...string) (string, error) {
+	ctx, cancel := testbed.WithTimeout(context.Background(), limit)
+	defer cancel()
+	var stderr strings.Builder
+	cmd := exec.CommandContext(ctx, name, args...)
+	cmd.Stderr = &stderr
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C must not reach the supervisor's commands
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w\n%s%s", name, err, out, &stderr)
 	}
+	return strings.TrimSpace(string(out)), nil
 }
 
 func command(limit time.Duration, name string, args ...string) error {
-	ctx, cancel := testbed.WithTimeout(context.Background(), limit)
-	defer cancel()
-	if out, err := exec.CommandContext(ctx, name, args...).CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w\n%s", name, err, out)
-	}
-	return nil
+	_, err := readOutput(limit, name, args...)
+	return err
 }
+
+func docker(args ...string) error { return command(waitTimeout, "docker", args...) }
+
+func queryDocker(args ...string) (string, error) { return readOutput(waitTimeout, "docker", args...) }
 
 // parallelDockerTest skips the test if needDocker does, and otherwise marks it as parallel.
 func parallelDockerTest(t *testing.T) {
@@ -52,7 +73,7 @@ func parallelDockerTest(t *testing.T) {
 // images may be stale.
 func needDocker(t *testing.T) {
 	t.Helper()
-	if os.Getenv("TEST_E2E") != "1" {
+	if !isEnabled() {
 		t.Skip("skipped: make test-e2e builds the images and runs this test")
 	}
 }

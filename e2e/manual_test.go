@@ -59,7 +59,7 @@ func newUser(t *testing.T) *user {
 	ctx := context.Background()
 	u := &user{t: t, dir: t.TempDir()}
 	require.NoError(t, command(waitTimeout, "cp", "-r", "../deploy", "../docker-compose.yml", u.dir))
-	project, err := testbed.NewContainers(ctx, u.dir, "ds-e2e") // only to allocate ports and clean up
+	project, err := testbed.NewContainers(ctx, u.dir, runID) // only to allocate ports and clean up
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, project.Destroy(ctx)) })
 	u.project, u.clients = project.Project, project.Clients
@@ -75,8 +75,7 @@ func newUser(t *testing.T) *user {
 [ "$1" != flushall ] || until deploy/dsctl archive list | grep flush; do sleep 0.5; done`))
 	require.NoError(t, doctest.Tool(tools, "make", "")) // the images exist
 	require.NoError(t, doctest.Tool(filepath.Join(u.dir, "deploy"), "images.sh", ""))
-	// docker-compose 1.29.2 times out after 60 s, which is too short on a busy host.
-	u.env = append(os.Environ(), "PATH="+tools+":"+os.Getenv("PATH"), "COMPOSE_HTTP_TIMEOUT=300")
+	u.env = append(os.Environ(), "PATH="+tools+":"+os.Getenv("PATH"))
 	return u
 }
 

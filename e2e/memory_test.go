@@ -17,6 +17,8 @@ import (
 //
 // The test runs alone, because it saturates two cores and the disk. Beside other tests, the router and all
 // servers can stall for longer than --away-after, and a write then rightly fails with UNKNOWN.
+//
+//test:full
 func TestLongestValues(t *testing.T) {
 	needDocker(t)
 	s := compose(t)

@@ -31,10 +31,13 @@ const maxPressureWait = 3 * time.Minute
 // half as many rounds as the first.
 //
 // The test runs alone, so that the container gets its half core.
+//
+//test:full
 func TestAllBudgetsUnderPressure(t *testing.T) {
 	needDocker(t)
 	r := &replaced{t: t, dir: t.TempDir()}
-	id := r.shell("docker run -d --memory 256m --memory-swap 256m --cpus 0.5 -p 127.0.0.1::6379 " + *pressureImage)
+	id := r.shell("docker run -d --name " + newName() +
+		" --memory 256m --memory-swap 256m --cpus 0.5 -p 127.0.0.1::6379 " + *pressureImage)
 	t.Cleanup(func() {
 		if t.Failed() {
 			r.shell("docker logs --tail 30 " + id + " >&2")

@@ -20,9 +20,11 @@ import (
 
 // TestRelease checks that any clean commit can be released, with reproducible files. The images with
 // their Compose file, the package and the archive must each start a store in a clean environment.
+//
+//test:full
 func TestRelease(t *testing.T) {
 	parallelDockerTest(t)
-	dir, registry := t.TempDir(), fmt.Sprintf("ds-release-%d", os.Getpid())
+	dir, registry := t.TempDir(), newName()
 	shell := func(script string) (string, error) {
 		cmd := exec.CommandContext(t.Context(), "bash", "-ec", script)
 		cmd.Dir = dir
@@ -50,10 +52,10 @@ func TestRelease(t *testing.T) {
 	t.Run("compose", func(t *testing.T) {
 		images := strings.Fields(do("for image in one/image-*.tar; do docker load -qi $image | sed 's/.* //'; done"))
 		defer do("docker rmi " + strings.Join(images, " "))
-		do("docker run --rm --entrypoint sh $(docker images -q " + registry + "/ds) -ec " +
+		do("docker run --rm --name " + newName() + " --entrypoint sh $(docker images -q " + registry + "/ds) -ec " +
 			"'dsctl --version; test -x /usr/local/bin/redis-server; grep -q pebble /licenses/THIRD_PARTY_NOTICES'")
 		do("mkdir alone; cp one/compose.yml alone/docker-compose.yml")
-		s, err := testbed.NewContainers(t.Context(), filepath.Join(dir, "alone"), "ds-release")
+		s, err := testbed.NewContainers(t.Context(), filepath.Join(dir, "alone"), runID)
 		require.NoError(t, err)
 		defer func() { require.NoError(t, s.Destroy(context.Background())) }()
 		require.NoError(t, s.Up(t.Context()))
@@ -61,7 +63,7 @@ func TestRelease(t *testing.T) {
 	})
 	// container runs a program in an image that script produces, which contains only the release.
 	container := func(t *testing.T, form, script, program string) (name, clients string) {
-		name, clients = fmt.Sprintf("ds-release-%s-%d", form, os.Getpid()), testbed.FreePort().String()
+		name, clients = registry+"-"+form, testbed.FreePort().String()
 		do(script + " | docker import - " + name)
 		t.Cleanup(func() { do("docker rm -f " + name + "; docker rmi " + name) })
 		do(fmt.Sprintf("docker run -d --name %s -p %s:6379 -v $PWD/one:/release:ro -v '%s/testdata:/e2e:ro' %s %s", name, clients, here, name, program))

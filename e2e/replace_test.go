@@ -57,7 +57,7 @@ func TestReplaceRedisImage(t *testing.T) {
 	r.shell("docker stop " + r.container("directory")) // this writes the dump
 	r.shell("docker cp " + r.container("directory") + ":/data/dump.rdb .")
 	require.Equal(t, r.shell("redis-cli -s "+difftest.StartRedis(t, "--dir", r.dir)+" get key"), "directory")
-	r.shell("docker run --rm -v " + r.Project + "_archive:/archive ds:local dsctl export /archive --rdb - > dump.rdb")
+	r.shell("docker run --rm --name " + newName() + " -v " + r.Project + "_archive:/archive ds:local dsctl export /archive --rdb - > dump.rdb")
 	require.Equal(t, r.shell("redis-cli -s "+difftest.StartRedis(t, "--dir", r.dir)+" get key"), "flags")
 }
 
@@ -75,7 +75,7 @@ func replaceImages(t *testing.T) *replaced {
 	socket := difftest.StartRedis(t, "--dir", filepath.Join(r.dir, "redis"), "--appendonly", "yes")
 	r.shell(`printf 'set key old\nsave\nset imported redis\n' | redis-cli -s ` + socket)
 	var err error
-	r.Containers, err = testbed.NewContainers(t.Context(), r.dir, "ds-replace")
+	r.Containers, err = testbed.NewContainers(t.Context(), r.dir, runID)
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		for _, service := range r.Services() {
@@ -84,7 +84,7 @@ func replaceImages(t *testing.T) *replaced {
 			}
 		}
 		require.NoError(t, r.Destroy(context.Background()))
-		r.shell(`[ "$(id -u)" = 0 ] || docker run --rm -v "$PWD:/project" ds:local rm -r /project/redis`)
+		r.shell(`[ "$(id -u)" = 0 ] || docker run --rm --name ` + newName() + ` -v "$PWD:/project" ds:local rm -r /project/redis`)
 	})
 	require.NoError(t, r.Up(t.Context()))
 	return r

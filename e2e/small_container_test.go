@@ -13,7 +13,7 @@ func TestSmallContainer(t *testing.T) {
 	r := &replaced{t: t, dir: t.TempDir()}
 	socket := difftest.StartRedis(t, "--dir", r.dir, "--enable-debug-command", "yes")
 	r.shell(`printf 'debug populate 115000 %0110d\nsave\n' 0 | redis-cli -s ` + socket + `; chmod a+r dump.rdb`)
-	id := r.shell("docker create --memory 64m --memory-swap 64m ds:local redis-server")
+	id := r.shell("docker create --name " + newName() + " --memory 64m --memory-swap 64m ds:local redis-server")
 	t.Cleanup(func() { r.shell("docker logs --tail 5 " + id + " >&2; docker rm -fv " + id) })
 	r.shell("docker cp dump.rdb " + id + ":/data/")
 	cli := "docker exec " + id + " redis-cli "

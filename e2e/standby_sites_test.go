@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
@@ -99,7 +98,7 @@ func newSite(t *testing.T, address, dir, dsctl string) *site {
 	require.NoError(t, doctest.Tool(tools, "redis-cli", "exec "+cli+" --no-raw -p "+port(address)+` "$@"`))
 	// Compose prefers the shell's settings to those of .env, and they might name another S3 server.
 	env := slices.DeleteFunc(os.Environ(), func(variable string) bool { return strings.HasPrefix(variable, "DS_") })
-	env = append(env, "PATH="+tools+":"+os.Getenv("PATH"), "REDISCLI_AUTH="+sitePassword, "COMPOSE_HTTP_TIMEOUT=300")
+	env = append(env, "PATH="+tools+":"+os.Getenv("PATH"), "REDISCLI_AUTH="+sitePassword)
 	client := redis.NewClient(&redis.Options{Addr: address, Password: sitePassword, ReadTimeout: waitTimeout})
 	t.Cleanup(func() { client.Close() })
 	return &site{t: t, address: address, client: client, shell: doctest.Shell{Dir: dir, Env: env}}
@@ -107,7 +106,7 @@ func newSite(t *testing.T, address, dir, dsctl string) *site {
 
 // startContainerSite starts a store in one container, which keeps both of Redis' files.
 func startContainerSite(t *testing.T, settings []string) *site {
-	name, address := fmt.Sprintf("ds-e2e-%d-%08x", os.Getpid(), rand.Uint32()), testbed.FreePort().String()
+	name, address := newName(), testbed.FreePort().String()
 	s := newSite(t, address, t.TempDir(), strings.Replace(readDsctlCommand(t, "One container"), " redis ", " "+name+" ", 1))
 	t.Cleanup(func() {
 		if t.Failed() {

@@ -17,6 +17,8 @@ const standbyPage = "../docs/standby.md"
 // TestStandbyDrill follows the manual's recipes while Sidekiq and a writer keep running. It moves from one container to
 // three routers, loses those, forces a promotion, fails back, and returns to the container. Only the forced promotion
 // may lose writes and jobs, and only those after the time that the standby's status has shown.
+//
+//test:full
 func TestStandbyDrill(t *testing.T) {
 	parallelDockerTest(t)
 	needSidekiq(t)

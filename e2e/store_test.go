@@ -30,7 +30,7 @@ type store struct {
 func compose(t *testing.T, overrides ...string) *store {
 	t.Helper()
 	ctx := context.Background()
-	c, err := testbed.NewContainers(ctx, "..", "ds-e2e", overrides...)
+	c, err := testbed.NewContainers(ctx, "..", runID, overrides...)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, c.Destroy(ctx)) })
 	require.NoError(t, c.Up(ctx))

@@ -23,24 +23,25 @@ import (
 var multiHostSettings = regexp.MustCompile(`, placement: \{constraints: \[[^\]]* [0-2]"\]\}|\n  ports: .*`)
 
 // A stack from deploy/swarm.yml serves on a single-node Swarm, and a node label adds a server.
+//
+//test:full
 func TestSwarm(t *testing.T) {
 	needDocker(t)
-	docker := func(args ...string) error { return command(waitTimeout, "docker", args...) }
 	// Joining or leaving a Swarm may disconnect other containers, so the engine joins before the parallel tests
-	// start, and leaves in TestMain. The command fails if it is in a Swarm already.
-	joinedSwarm = docker("swarm", "init", "--advertise-addr", "127.0.0.1") == nil || joinedSwarm
+	// start, and leaves after all have ended.
+	joinSwarm(t)
 	t.Parallel()
 	text, err := os.ReadFile("../deploy/swarm.yml")
 	require.NoError(t, err)
-	name, port := fmt.Sprint("ds-e2e-", os.Getpid()), testbed.FreePort()
-	stack := strings.NewReplacer("ds-key", name, "labels.ds ", "labels."+name+" ").Replace(multiHostSettings.ReplaceAllString(string(text), ""))
+	name, port := newName(), testbed.FreePort()
+	stack := strings.NewReplacer("ds-key", name, "labels.ds ", "labels."+runID+" ").Replace(multiHostSettings.ReplaceAllString(string(text), ""))
 	stack = strings.Replace(stack, `["router-1:/data"]`, fmt.Sprintf("[\"router-1:/data\"]\n    ports: [{target: 6379, published: %d, mode: host}]", port.Port()), 1)
 	dir := t.TempDir()
 	file, key := filepath.Join(dir, "stack.yml"), filepath.Join(dir, "key")
 	require.NoError(t, os.WriteFile(file, []byte(stack), 0o600))
 	require.NoError(t, os.WriteFile(key, []byte(strings.Repeat("secret", 5)+"\nrequirepass word\n"), 0o600))
 	require.NoError(t, docker("secret", "create", name, key))
-	t.Cleanup(func() { removeStack(t, name) })
+	t.Cleanup(func() { require.NoError(t, removeObjects(name)) })
 	require.NoError(t, docker("stack", "deploy", "--resolve-image", "never", "-c", file, name))
 
 	client := redis.NewClient(&redis.Options{Addr: port.String(), Password: "word"})
@@ -53,28 +54,14 @@ func TestSwarm(t *testing.T) {
 		updateStack(t, client, name, file)
 	}
 
-	label := func(change string) {
-		require.NoError(t, command(waitTimeout, "sh", "-c", "docker node update "+change+" $(docker info -f '{{.Swarm.NodeID}}')"))
-	}
-	label("--label-add " + name + "=3")
-	defer label("--label-rm " + name)
+	node, err := queryDocker("info", "--format", "{{.Swarm.NodeID}}")
+	require.NoError(t, err)
+	require.NoError(t, docker("node", "update", "--label-add", runID+"=3", node))
+	defer func() { require.NoError(t, removeNodeLabel(runID)) }()
 	require.NoError(t, testbed.WaitInSync(context.Background(), client, testbed.Servers+1, waitTimeout))
 	if plan, err := testbed.Resize(context.Background(), client, "4 PLAN"); err != nil || plan.Left != 512 || plan.Waits != "" {
 		t.Errorf("unexpected plan for a fourth server: %+v, %v", plan, err)
 	}
-}
-
-// removeStack removes a stack, and the secret and volumes with its name. Swarm stops the tasks of a removed
-// service asynchronously, and until then refuses to remove the network and volumes that they use.
-func removeStack(t *testing.T, name string) {
-	retry := func(goal, script string) {
-		require.NoError(t, testbed.Retry(context.Background(), waitTimeout, goal, func(context.Context) error {
-			return command(waitTimeout, "sh", "-c", script, "sh", name)
-		}))
-	}
-	retry("the stack is removed", `docker stack rm "$1"`)
-	retry("the volumes are removed", `docker secret rm "$1" 2>/dev/null
-		volumes=$(docker volume ls -q -f name="$1_"); [ -z "$volumes" ] || docker volume rm $volumes`)
 }
 
 // updateStack raises the memory limits with swarm-update.sh while router 1, whose port is published, leads.

@@ -24,6 +24,8 @@ const (
 
 // TestUndoOfABadDeploy deletes a tenth of the sessions and of the waiting jobs' keys, and brings them back
 // with the manual's commands, while Sidekiq, asynq and a session writer keep running.
+//
+//test:full
 func TestUndoOfABadDeploy(t *testing.T) {
 	parallelDockerTest(t)
 	needSidekiq(t)

@@ -75,6 +75,8 @@ func (s *Containers) runVolumeTool(ctx context.Context, service string, volumes 
 		return err
 	}
 	create := []string{"create", "--network=none", "--no-healthcheck", "--entrypoint", "/volume"}
+	// The label tells the cleanup of an aborted run that the container is its own.
+	create = append(create, "--label", "ds.volumes="+strings.Join(volumes, ","))
 	for _, v := range volumes {
 		create = append(create, "-v", v)
 	}

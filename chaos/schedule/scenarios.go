@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"slices"
 	"strings"
 	"time"
 )
@@ -20,6 +21,8 @@ type scenario struct {
 var scenarios = []scenario{
 	{name: "mix", about: "a mix of faults in random order, for the whole duration", write: mix,
 		requires: Requirements{Early: true, Buffered: true, Late: true, Wiped: true, RolledBack: true, RouterFull: true, Live: true}},
+	{name: "kills", about: "each kind of kill once, then more in random order", write: mixKills,
+		requires: Requirements{Early: true, Buffered: true, RouterFull: true, Live: true}},
 	{name: "walk", about: "one server, then both replicas of some keys, then the router with pending hints and buffered writes", write: walk,
 		requires: Requirements{Early: true, Buffered: true, RouterFull: true, Live: true}},
 	{name: "one", about: "one server killed and restarted repeatedly", write: killOneRepeatedly, requires: Requirements{Early: true, Live: true}},
@@ -134,22 +137,30 @@ func onRandomServer(episode func(*builder, string)) func(*builder) {
 	return func(b *builder) { episode(b, Server(b.randomServer())) }
 }
 
-// mixEpisodes are the episodes of the mix scenario.
-var mixEpisodes = []func(*builder){
+// killEpisodes are the episodes of the kills scenario.
+var killEpisodes = []func(*builder){
 	onRandomServer(killOne), onRandomServer(crashOne),
 	killBothReplicas, killAllServers, killRouterWithBacklog, killRouterAndServer,
-	pauses, partitions,
-	onRandomServer(wipeOne), onRandomServer(restoreOne), onRandomServer(loseSome),
 }
 
-// mix runs every episode once, and repeats them in shuffled rounds until the time is up.
-func mix(b *builder) {
-	b.must = len(mixEpisodes)
+// mixEpisodes are the episodes of the mix scenario.
+var mixEpisodes = slices.Concat(killEpisodes, []func(*builder){
+	pauses, partitions,
+	onRandomServer(wipeOne), onRandomServer(restoreOne), onRandomServer(loseSome),
+})
+
+func mix(b *builder) { shuffleEpisodes(b, mixEpisodes) }
+
+func mixKills(b *builder) { shuffleEpisodes(b, killEpisodes) }
+
+// shuffleEpisodes runs every episode once, and repeats them in shuffled rounds until the time is up.
+func shuffleEpisodes(b *builder, episodes []func(*builder)) {
+	b.must = len(episodes)
 	// An episode takes at least 3 s, so this is more than any run needs.
-	rounds := 1 + int(b.duration.Seconds())/(3*len(mixEpisodes))
+	rounds := 1 + int(b.duration.Seconds())/(3*len(episodes))
 	for range rounds {
-		for _, i := range b.rng.Perm(len(mixEpisodes)) {
-			mixEpisodes[i](b)
+		for _, i := range b.rng.Perm(len(episodes)) {
+			episodes[i](b)
 			b.healAll()
 			b.wait(1)
 			b.episode()

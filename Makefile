@@ -63,7 +63,7 @@ test-sim: # Runs 600 simulator seeds
 test-compat: # Tests against earlier releases, Redis' own suite, client libraries, job queues and a browser
 	@deploy/test.sh compat
 
-test-e2e: # Builds the images, and runs a short chaos test and the e2e suite on containers
+test-e2e: # Builds the images, and runs a short chaos test and the main e2e tests on containers
 	@deploy/test.sh e2e
 
 test-kubernetes: images $(HELM_DIR)/helm $(VERSITYGW_DIR)/versitygw # Tests the chart and the manifest on a real cluster, as root (make deps KUBERNETES=1)
@@ -72,8 +72,8 @@ test-kubernetes: images $(HELM_DIR)/helm $(VERSITYGW_DIR)/versitygw # Tests the 
 		-ldflags='-s -X k8s.io/component-base/version.gitVersion=$(KUBE_VERSION)' ./kube k8s.io/kubernetes/cmd/kubectl
 	$(BUILD_ENV) PATH="$(HELM_DIR):$(VERSITYGW_DIR):$(TOOLS)/kubernetes:$$PATH" go test -C internal/test/kubernetes -count=1 -timeout 90m -v . $(ARGS)
 
-test-all: lint # Runs the linters and all five tiers
-	@deploy/test.sh unit integration compat sim e2e
+test-all: lint # Runs the linters and the long form of every tier
+	@TEST_FULL=1 deploy/test.sh integration compat behavior sim e2e
 
 deps: # Installs the Debian packages that the tiers need, as root; CLIENTS=1 and KUBERNETES=1 add more
 	@deploy/needs.sh --install $(TIER_PACKAGES) $(if $(CLIENTS),$(CLIENT_PACKAGES)) $(if $(KUBERNETES),$(KUBE_PACKAGES))
@@ -87,8 +87,8 @@ lint: lint-chart # Runs gofmt, vet, staticcheck, the linters of scripts, the rep
 	$(BUILD_ENV) go run $(STATICCHECK) ./...
 	$(BUILD_ENV) go test -count=1 ./internal/test/lint/
 
-lint-chart: $(HELM_DIR)/helm # Lints the Helm chart, and checks what it renders
-	$(BUILD_ENV) DS_HELM="$<" go test -count=1 -run Chart ./deploy
+lint-chart: $(HELM_DIR)/helm # Lints the Helm chart, checks what it renders, and checks the images' inputs
+	$(BUILD_ENV) DS_HELM="$<" go test -count=1 -run 'Chart|Images' ./deploy
 
 $(HELM_DIR)/helm:
 	$(BUILD_ENV) GOBIN="$(HELM_DIR)" go install $(TOOL_FLAGS) -ldflags=-s $(HELM)
@@ -137,7 +137,7 @@ soak: # Fails if memory, descriptors, goroutines, disk or p99 grow under steady 
 	go run ./chaos/soak --phases $(or $(PHASES),$(SOAK_PHASES)) $(if $(DURATION),--duration $(DURATION)) $(ARGS)
 
 processes: # Injects faults into real processes on this machine; DURATION= for each test, RACE=1
-	go test $(if $(RACE),-race) -count=1 -timeout 0 -v ./internal/test/integration $(if $(DURATION),-for $(DURATION))
+	TEST_FULL=1 go test $(if $(RACE),-race) -count=1 -timeout 0 -v ./internal/test/integration $(if $(DURATION),-for $(DURATION))
 
 sim: # Runs the deterministic simulator; SEEDS=200000 for a long campaign
 	go run ./internal/test/sim/run -seeds $(SEEDS) $(if $(FIRST),-first $(FIRST))

@@ -21,6 +21,7 @@ const modulePrefix = "github.com/distributedstorage/ds/"
 // listWords runs a command in the repository's root, as for an image, and returns the words that it prints.
 func listWords(t *testing.T, name string, args ...string) []string {
 	t.Helper()
+	require.SkipInQuickRun(t, "starts "+name)
 	cmd := exec.Command(name, args...)
 	cmd.Dir, cmd.Stderr = "..", t.Output()
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux")

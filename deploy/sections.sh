@@ -142,7 +142,7 @@ print_go_results() {
 			lines=$(grep -aE $'^ok +\t' "$results/$n.log") || continue
 			last=$heading$lines$'\n'
 		else
-			lines=$(grep -aE $'^((---|===) FAIL: |FAIL\t)' "$results/$n.log") || continue
+			lines=$(sed -E 's/^=== FAIL: [^ ]+ /--- FAIL: /' "$results/$n.log" | grep -aE $'^(--- FAIL: |FAIL\t)') || continue
 			failed+=$heading$lines$'\n'
 		fi
 	done

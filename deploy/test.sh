@@ -22,13 +22,25 @@ go_test=(go test -json -vet=off -timeout "${TEST_TIMEOUT:-20m}")
 # choose SHORT LONG prints the value for this form of a section.
 choose() { if [ -z "${TEST_FULL:-}" ]; then echo "$1"; else echo "$2"; fi; }
 
-# report runs a command that prints the events of go test, and prints the results. It also keeps the events if
-# sections.sh asks for them, which names the slowest tests.
+# print_crashes FILE prints up to 150 lines of each package's first crash or data race. go test may attribute them to a
+# parallel test that has passed, and gotestsum drops the output of such a test.
+print_crashes() {
+	local line
+	sed -nE 's,.*"Package":"([^"]*)".*"Output":"(.*)"}$,\1 \2,p' "$1" |
+		awk '/^[^ ]* (panic: |fatal error: |WARNING: DATA RACE)/ { crashed[$1] = 1 } crashed[$1] && shown[$1]++ < 150' |
+		while IFS= read -r line; do printf '%b' "${line#* }"; done
+}
+
+# report runs a command that prints the events of go test, and prints the results. It keeps the events if sections.sh
+# asks for them, which names the slowest tests.
 gotestsum=$(make -s --no-print-directory test-reporter)
 report() {
-	local events=''
-	[ -z "${TEST_EVENTS:-}" ] || events=$(mktemp "$TEST_EVENTS.XXXXXX")
-	"$gotestsum" --format standard-quiet --hide-summary skipped --jsonfile-timing-events "$events" --raw-command -- "$@"
+	local events status=0
+	events=$(mktemp "${TEST_EVENTS:-${TMPDIR:-/tmp}/events}.XXXXXX")
+	"$gotestsum" --format standard-quiet --no-color --hide-summary skipped --jsonfile "$events" --raw-command -- "$@" || status=1
+	[ "$status" = 0 ] || print_crashes "$events"
+	[ -n "${TEST_EVENTS:-}" ] || rm "$events"
+	return "$status"
 }
 
 # nosync runs a command whose syncs take no time, so that a busy disk can't fail it. Containers keep real syncs.
@@ -105,7 +117,6 @@ build_s3_server() { make -s --no-print-directory s3-server; }
 # names a binary after the last element of its package's path, so packages with a repeated name run afterwards.
 unittest() {
 	local flags=("${parallel[@]}" -skip "$(tests "large|compat|$serial")") first repeated status=0
-	[ $# -gt 1 ] || return 0
 	first=$(printf '%s\n' "${@:2}" | awk -F/ '!seen[$NF]++')
 	repeated=$(printf '%s\n' "${@:2}" | awk -F/ 'seen[$NF]++')
 	GOGC=$gc "$1" "${flags[@]}" -ldflags=-s -o bin/unit/ $first || status=1
@@ -125,12 +136,13 @@ section_unit_all() {
 	unittest gotest $unit
 }
 
-# list_edited prints the packages whose own folders differ from the upstream branch or, without one, from HEAD's parent.
+# list_edited prints the packages whose own folders differ from the upstream branch, or else from main. It adds those
+# whose tests read other folders through a child process.
 list_edited() {
 	local base
-	base=$(git merge-base HEAD '@{upstream}' 2>/dev/null) || base=HEAD^
-	{ git diff --name-only "$base" && git ls-files --others --exclude-standard; } |
-		sed -E 's,^,./,; s,/testdata/.*,/,; s,/[^/]*$,,' | sort -u | comm -12 - <(sort <<<"$unit")
+	base=$(git merge-base HEAD '@{upstream}' 2>/dev/null || git merge-base HEAD main 2>/dev/null) || base=HEAD
+	{ git diff --name-only "$base" && git ls-files --others --exclude-standard && printf '%s/\n' internal/test/{lint,planted}; } |
+		sed -E 's,^\.ci/,deploy/,; s,^,./,; s,/testdata/.*,/,; s,/[^/]*$,,' | sort -u | comm -12 - <(sort <<<"$unit")
 }
 
 # The unit tier, without the packages that have passed and have not changed since. Edited packages also run the tests
@@ -240,7 +252,10 @@ with_images() {
 	"$@"
 }
 
-section_chaos() { with_images go run ./chaos --no-build --seed "${SEED:-1}" --duration "${CHAOS_DURATION:-$(choose 20s 60s)}"; }
+section_chaos() {
+	with_images go run ./chaos --no-build --scenario "$(choose kills mix)" --seed "${SEED:-1}" \
+		--duration "${CHAOS_DURATION:-$(choose 20s 60s)}"
+}
 
 section_containers() { TEST_E2E=1 with_images gotest "${parallel[@]}" -skip "$(tests "$apart")" $(marked e2e); }
 

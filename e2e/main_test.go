@@ -74,6 +74,6 @@ func parallelDockerTest(t *testing.T) {
 func needDocker(t *testing.T) {
 	t.Helper()
 	if !isEnabled() {
-		t.Skip("skipped: make test-e2e builds the images and runs this test")
+		t.Skip("skipped: make e2e builds the images and runs this test")
 	}
 }

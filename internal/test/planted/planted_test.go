@@ -12,6 +12,7 @@ import (
 
 // TestPatch checks that the patch applies, and that its switches match the listed bugs exactly.
 func TestPatch(t *testing.T) {
+	require.SkipInQuickRun(t, "starts a shell")
 	if out, err := exec.Command("./overlay.sh", t.TempDir()).CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s\nThat directory is temporary. Run internal/test/planted/overlay.sh for one that stays.", err, out)
 	}

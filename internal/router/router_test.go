@@ -15,6 +15,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/frontend/respserver"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/test/require"
@@ -259,10 +260,11 @@ func TestCloseIsRepeatedForEachConnectionOfAStep(t *testing.T) {
 func TestEachHangUpPrecedesTheBatch(t *testing.T) {
 	ct := clientTable{byID: map[step.ConnID]*client{1: {nextTag: 10}, 3: {nextTag: 30}}}
 	var got []string
-	for _, in := range ct.prependHangUpsLocked([]step.ConnID{1, 2, 3}, []step.Input{{Kind: step.InRequest, Conn: 4}}) {
-		got = append(got, fmt.Sprint(in.Kind == step.InClientHungUp, in.Conn, in.Tag))
+	hungUp := []respserver.HangUp{{Conn: 1, WaitedMillis: 500}, {Conn: 2}, {Conn: 3}}
+	for _, in := range ct.prependHangUpsLocked(hungUp, []step.Input{{Kind: step.InRequest, Conn: 4}}) {
+		got = append(got, fmt.Sprint(in.Kind == step.InClientHungUp, in.Conn, in.Tag, in.N))
 	}
-	require.Equal(t, strings.Join(got, ", "), "true 1 10, true 3 30, false 4 0")
+	require.Equal(t, strings.Join(got, ", "), "true 1 10 500, true 3 30 0, false 4 0 0")
 }
 
 // Bytes that the core does not get back, or gets twice, stay in its budget for good.

@@ -14,11 +14,15 @@ import (
 // hangUpCheckMillis is the interval of the search for abandoned requests, which visits all requests.
 const hangUpCheckMillis = 100
 
+// giveUpMillis is the shortest wait for a reply after which a close means that the client has given up. It exceeds the
+// 200 ms after which Linux resends a lost FIN. The retries of a client with a shorter timeout all run, as in Redis.
+const giveUpMillis = 250
+
 // HangUps drops the requests of clients that have given up on an unresponsive server. Each retry would otherwise
 // hold a connection for the whole wait, and all of them would run when the server returns.
 //
-// A client that has only closed its own side looks the same, and expects its commands to run. So requests are dropped
-// only while a last replica is unresponsive, and only if one of them has waited for longer than --away-after.
+// A client that sends and closes without waiting will not retry, so its commands always run. The requests of other
+// clients are dropped only while a last replica is unresponsive, and if one has waited for longer than --away-after.
 //
 // Only the end of a pipeline is dropped: a request stays if a later one has a reply or may have taken effect.
 type HangUps struct {
@@ -32,15 +36,16 @@ type HangUps struct {
 	checkedAt int64 // in monotonic milliseconds
 }
 
-// hangUp is a client that has closed its side of the connection.
+// hangUp is a client that has waited for a reply, and then closed its side of the connection.
 type hangUp struct {
 	at      int64  // as Now.Mono
 	nextTag uint64 // above the tags of its replies
 }
 
 // Add handles step.InClientHungUp.
-func (c *HangUps) Add(conn step.ConnID, nextTag uint64) {
-	if !c.Peers.IsPatient() {
+func (c *HangUps) Add(conn step.ConnID, nextTag uint64, waitedMillis int64) {
+	hasGivenUp := waitedMillis >= giveUpMillis
+	if !hasGivenUp || !c.Peers.IsPatient() {
 		return
 	}
 	if c.clients == nil {

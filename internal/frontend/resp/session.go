@@ -232,6 +232,16 @@ func (s *Session) Waiting() bool {
 	return s.replies.len() > 0 || s.Full() || subs.subscribed() || subs.Monitoring
 }
 
+// SuppressesReplies reports whether CLIENT REPLY suppresses the reply of a pending command, or of the next one.
+func (s *Session) SuppressesReplies() bool {
+	for seq := s.replies.head; seq < s.replies.tail; seq++ {
+		if sl := s.replies.at(seq); sl.suppress && !sl.done {
+			return true
+		}
+	}
+	return s.client.replyMode != replyOn
+}
+
 // IsSubscribed reports whether the client has a subscription.
 func (s *Session) IsSubscribed() bool { return s.client.Subscriptions.subscribed() }
 

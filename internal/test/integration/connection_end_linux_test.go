@@ -61,9 +61,10 @@ type route struct {
 // endRig is a store of three routers, with each route to its leader.
 type endRig struct {
 	*testing.T
-	routes []route
-	admin  *redis.Client // has one connection, to the leader
-	ops    string        // the leader's HTTP address
+	routes  []route
+	servers []*testbed.Program
+	admin   *redis.Client // has one connection, to the leader
+	ops     string        // the leader's HTTP address
 }
 
 func startEndRig(t *testing.T, flags ...string) endRig {
@@ -84,7 +85,7 @@ func startEndRig(t *testing.T, flags ...string) endRig {
 	follower := s.Routers[(slices.Index(s.Routers, leader)+1)%len(s.Routers)]
 	admin := load.PatientClient(leader.Flag("--clients"), 0)
 	t.Cleanup(func() { admin.Close() })
-	return endRig{T: t, admin: admin, ops: leader.Flag("--ops"), routes: []route{
+	return endRig{T: t, servers: s.Servers, admin: admin, ops: leader.Flag("--ops"), routes: []route{
 		{"leader", leader.Flag("--clients"), false, nil},
 		{"leader-tls", leader.Flag("--tls-port"), false, config},
 		{"follower", follower.Flag("--clients"), true, nil},

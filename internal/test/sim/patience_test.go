@@ -314,8 +314,33 @@ func (s *harness) sendPipeline(lines ...string) (tags []uint64) {
 	return tags
 }
 
-// hangUp tells the core that the latest connection has closed its side.
-func (s *harness) hangUp() { s.Router.Step(step.Input{Kind: step.InClientHungUp, Conn: s.conn}) }
+// hangUp tells the core that the latest connection has waited for a second, and then closed its side.
+func (s *harness) hangUp() { s.hangUpAfter(1000) }
+
+func (s *harness) hangUpAfter(waitedMillis int64) {
+	in := step.Input{Kind: step.InClientHungUp, Conn: s.conn}
+	in.N = waitedMillis
+	s.Router.Step(in)
+}
+
+func TestCommandsOfClientsThatSendAndCloseRun(t *testing.T) {
+	for _, stallMillis := range []int64{1000, 2500, 5000, 25_000} {
+		for _, pauses := range []bool{false, true} {
+			s := newPatientHarness(t, 1, 0, nil)
+			s.Servers[0].HoldSync, s.Servers[0].Paused = true, pauses
+			for _, waitedMillis := range []int64{0, 1, 50, 249} {
+				s.sendPipeline("incr n", "incr n ; get n", "eval n : return redis.call('incr', KEYS[1])")
+				s.hangUpAfter(waitedMillis)
+				s.Pass(stallMillis / 4)
+			}
+			s.Servers[0].Release()
+			s.Pass(100)
+			s.want("13", "incr n")
+			s.requireIdle()
+			s.Close()
+		}
+	}
+}
 
 func TestRetriesDoNotPileUp(t *testing.T) {
 	for _, line := range []string{"incr n", "multi incr n", "eval n : return redis.call('incr', KEYS[1])", "brpop list 0"} {

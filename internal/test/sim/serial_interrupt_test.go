@@ -117,6 +117,7 @@ func (w *serialTrial) hangUpClient(client *serialClient) {
 	w.note("client %d hangs up", client.conn)
 	client.hungUp, client.pipelines = true, nil
 	in := step.Input{Kind: step.InClientHungUp, Conn: client.conn}
+	in.N = 1000 // the client's timeout
 	for _, c := range w.calls {
 		if c.client == client && (c.outcome != callPending || c.staged) {
 			in.Tag = c.in.Tag + 1

@@ -39,6 +39,8 @@ type PeerState struct {
 	// Silence is the time since the peer's last packet. It is 0 while the peer's receive window is closed and the peer
 	// answers, because the kernel then probes ever more rarely.
 	Silence time.Duration
+	// InputAge is the time since the last data arrived from the peer, whether or not it has been read.
+	InputAge time.Duration
 }
 
 // InspectPeer returns the state of a connection that the Go runtime serves. It is zero for a closed connection,

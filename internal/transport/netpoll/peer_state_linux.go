@@ -25,6 +25,7 @@ func inspectPeer(fd int) PeerState {
 	info, infoErr := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
 	if queueErr == nil && infoErr == nil {
 		state.Silence = measureSilence(info, unacked)
+		state.InputAge = time.Duration(info.Last_data_recv) * time.Millisecond
 	}
 	return state
 }

@@ -15,6 +15,17 @@ func (s *Socket) UnsentBytes() int { return s.queuedBytes(unix.SIOCOUTQNSD) }
 // UnreadBytes returns how many received bytes wait in the kernel.
 func (s *Socket) UnreadBytes() int { return s.queuedBytes(unix.SIOCINQ) }
 
+// closeNotifyBytes is the longest close_notify record of an AEAD cipher: a header, a nonce, the alert and a tag.
+const closeNotifyBytes = 5 + 8 + 2 + 16
+
+// HasUnreadData reports whether the kernel holds more input than the alert with which a peer ends TLS.
+func (s *Socket) HasUnreadData() bool {
+	if s.tls != nil {
+		return s.UnreadBytes() > closeNotifyBytes
+	}
+	return s.UnreadBytes() > 0
+}
+
 // HasArrived reports whether n bytes of input can be read without waiting for the peer. With TLS it may be early by
 // one record, because the start of a record may have left the kernel.
 func (s *Socket) HasArrived(n int) bool {

@@ -11,5 +11,8 @@ func (s *Socket) UnsentBytes() int { return InspectPeer(s.Conn).UnsentBytes }
 // UnreadBytes returns 0: the value is unavailable on this platform.
 func (s *Socket) UnreadBytes() int { return 0 }
 
+// HasUnreadData returns false: see UnreadBytes.
+func (s *Socket) HasUnreadData() bool { return false }
+
 // HasArrived returns false: see UnreadBytes.
 func (s *Socket) HasArrived(int) bool { return false }

@@ -47,6 +47,8 @@ const (
 	stateFlushWhileDown
 	stateTooLong
 	stateDeep
+	stateSenderServed
+	stateRetryDropped
 	stateCollapsed
 	stateCleanLost
 	stateSlow
@@ -224,6 +226,8 @@ var StateNames = [states]string{
 	stateAllDown:               "all servers were down at once",
 	stateFlushWhileDown:        "a database was flushed while a server was down",
 	stateTooLong:               "a write exceeded the maximum value size",
+	stateSenderServed:          "the command of a client that sent and closed ran after a stall",
+	stateRetryDropped:          "the command of a client that gave up in a stall was dropped",
 	stateDeep:                  "a pipeline of 20 or more requests was pending",
 	stateCollapsed:             "a partition's hints collapsed into dirty flags",
 	stateCleanLost:             "a partition lost its last clean replica",

@@ -73,7 +73,7 @@
 // (format_level.go).
 //
 // A quarter of the runs with collections end with a churn under a data limit, in which garbage must cause no
-// eviction and no refusal (churn.go).
+// eviction and no refusal (churn.go). Others end with a stall in which clients hang up (hang_ups.go).
 //
 // # The standby
 //

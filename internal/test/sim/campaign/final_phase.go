@@ -15,7 +15,7 @@ type finalPhase struct {
 	reply command.Reply // of the latest request
 }
 
-// runFinalPhase ends some runs with collections with a churn or with job queues. A planned change of sites
+// runFinalPhase ends some runs with collections with a churn, job queues or hang-ups. A planned change of sites
 // has job queues of its own.
 func (r *run) runFinalPhase() {
 	rng := r.p.stream(0xc4e2)
@@ -26,6 +26,8 @@ func (r *run) runFinalPhase() {
 		r.runChurn(rng)
 	case rng.IntN(jobsOneIn) == 0:
 		r.runJobs(rng)
+	case r.p.Config.PatienceMillis > 0:
+		r.runHangUps(rng)
 	}
 }
 

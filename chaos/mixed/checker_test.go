@@ -97,7 +97,7 @@ func TestProbeAccuracy(t *testing.T) {
 }
 
 func TestPlan(t *testing.T) {
-	for _, kinds := range [][]kind{allKinds, {wipe}, {pause, wipe}} {
+	for _, kinds := range [][]kind{drawnKinds, {wipe}, {pause, wipe}} {
 		plan, again, seen := newPlanner(7, kinds), newPlanner(7, kinds), map[kind]bool{}
 		for i := range 500 {
 			round := plan.nextRound()

@@ -13,8 +13,17 @@
 //     at 100 Mbit/s
 //   - resize, backup: replicas move between three and four servers; a backup is made under transactions
 //
-// Meanwhile the store is archived to a local S3 server. The archiver is killed and the bucket is cut off, in
-// turns.
+// Before the rounds, each of these fixed sequences runs once (sequences.go):
+//
+//   - kill-each-server, pause-each-server: each server in turn, until it counts as down
+//   - kill-all-servers, pause-all-servers: all servers at once, until writes are buffered
+//   - kill-replicas: both replicas of some keys, which return in either order
+//   - kill-leader, pause-leader: the leader, until another router leads
+//   - kill-together: the leader with a server while another server is down, and then all processes
+//   - stop-all: all processes stop cleanly, and start again
+//
+// Meanwhile the store is archived to a local S3 server. During the rounds, the archiver is killed and the bucket is
+// cut off, in turns.
 //
 // The run stops at the first violation of these rules, and otherwise ends with the checks of package
 // internal/test/robustness.

@@ -16,7 +16,7 @@ import (
 
 type settings struct {
 	Seed     uint64        `help:"Random seed. 0 derives one from the clock."`
-	Duration time.Duration `help:"How long faults are injected; longer if a kind has not been applied yet." default:"30m"`
+	Duration time.Duration `help:"How long rounds of faults are injected; longer if a kind has not been applied yet." default:"30m"`
 	Faults   []string      `help:"Inject only these kinds, of ${kinds}." placeholder:"KIND"`
 	Backlog  int           `help:"Keys of 1 KiB that are written with a server down, before a router is wiped." default:"100000"`
 	Pause    time.Duration `help:"Time between two rounds of a client of the queues and the bank; 1ms is full speed." default:"50ms"`

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -25,7 +26,12 @@ const (
 	backup      kind = "backup"
 )
 
-var allKinds = []kind{pause, kill, hungDisk, slowDisk, fullDisk, slowLink, oneWayLink, descriptors, wipe, resize, backup}
+// drawnKinds are the kinds from which the planner draws rounds.
+var drawnKinds = []kind{
+	pause, kill, hungDisk, slowDisk, fullDisk, slowLink, oneWayLink, descriptors, wipe, resize, backup,
+}
+
+var allKinds = slices.Concat(slices.Sorted(maps.Keys(sequences)), drawnKinds)
 
 const (
 	routers = 3

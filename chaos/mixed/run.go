@@ -104,8 +104,8 @@ func (r *run) prepare(ctx context.Context) error {
 	return errors.Join(testbed.WaitConverged(ctx, db, time.Time{}, testbed.WaitTimeout), r.watch.awaitProbes(ctx))
 }
 
-// injectRounds runs the rounds under the watcher. Then the last resize must end, a backup must succeed,
-// and the archive must be right.
+// injectRounds runs the sequences and the rounds under the watcher. Then the last resize must end, a backup must
+// succeed, and the archive must be right.
 func (r *run) injectRounds(ctx context.Context, scenario *robustness.Run) error {
 	_, first, err := r.awaitPoint(ctx)
 	if err != nil {
@@ -115,8 +115,11 @@ func (r *run) injectRounds(ctx context.Context, scenario *robustness.Run) error 
 	r.logf("seed %d, faults %v", r.Seed, r.kinds)
 	stopWatching := load.Background(ctx, func(ctx context.Context) { r.watch.watch(ctx, r.fail) })
 	jobs := &load.Conveyor{Traffic: scenario.Traffic}
-	stopJobs := load.Background(ctx, r.disturbArchive, func(ctx context.Context) { jobs.Run(ctx, r.Clients()) })
+	stopJobs := load.Background(ctx, func(ctx context.Context) { jobs.Run(ctx, r.Clients()) })
+	r.fail(r.runSequences(ctx, scenario))
+	stopDisturbing := load.Background(ctx, r.disturbArchive)
 	r.fail(r.runRounds(ctx))
+	stopDisturbing()
 	stopWatching()
 	stopJobs()
 	db := load.Client(r.Clients(), 0)
@@ -131,10 +134,14 @@ func (r *run) injectRounds(ctx context.Context, scenario *robustness.Run) error 
 }
 
 func (r *run) runRounds(ctx context.Context) error {
-	plan := newPlanner(r.Seed, r.kinds)
+	kinds := slices.DeleteFunc(slices.Clone(r.kinds), isSequence)
+	if len(kinds) == 0 || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	plan, began := newPlanner(r.Seed, kinds), time.Now()
 	for extra := 0; ; {
-		missing := slices.DeleteFunc(slices.Clone(r.kinds), r.tally.wasApplied)
-		if time.Since(r.began) >= r.Duration {
+		missing := slices.DeleteFunc(slices.Clone(kinds), r.tally.wasApplied)
+		if time.Since(began) >= r.Duration {
 			if len(missing) == 0 {
 				return nil
 			}
@@ -176,6 +183,15 @@ func (r *run) runRound(ctx context.Context, round []fault) (err error) {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
+	err = r.finishRound(ctx)
+	if err != nil {
+		return err
+	}
+	return clearBacklog()
+}
+
+// finishRound waits for full recovery after all faults have ended.
+func (r *run) finishRound(ctx context.Context) error {
 	r.logf("healed")
 	if err := r.awaitRecovered(ctx); err != nil {
 		return err
@@ -187,7 +203,7 @@ func (r *run) runRound(ctx context.Context, round []fault) (err error) {
 	for _, n := range r.nodes {
 		r.allowExit(n, false)
 	}
-	return clearBacklog()
+	return nil
 }
 
 func (r *run) awaitRecovered(ctx context.Context) error {

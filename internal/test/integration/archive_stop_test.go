@@ -142,6 +142,9 @@ func testStopOrders(t *testing.T) {
 		"the leader second":        {3, []string{"1", "L", "2"}},
 		"both followers first":     {3, []string{"12", "L"}},
 	} {
+		if !slices.Contains(selectLayouts(3, 1), c.routers) {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s, archive := startArchivedStore(t, c.routers)

@@ -38,7 +38,7 @@ func TestExpiredCertificateIsReported(t *testing.T) {
 	t.Parallel()
 	file := writeExpiredCertificate(t)
 	flags := []string{"--tls-port", "127.0.0.1:0", "--tls-cert-file", file, "--tls-key-file", file}
-	for _, routers := range []int{1, 3} {
+	for _, routers := range selectLayouts(3, 1) {
 		s := defineStore(t, testbed.Config{Routers: routers, Flags: flags})
 		s.Servers = nil
 		require.NoError(t, s.Start(s.ctx))

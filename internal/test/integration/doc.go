@@ -4,18 +4,17 @@
 // and heal it. Then its checks must pass, and the replicas on the stopped servers' disks must be
 // byte-identical. "make processes" runs only these tests.
 //
+// A fault that needs no check of its own, such as a kill or a pause, belongs in chaos/mixed. A test that loops over
+// layouts runs one of them, unless TEST_FULL or -full is set.
+//
 // A fault proxy (internal/test/testbed/faultproxy) sits in every link and in front of the client port. The
 // faults and their tests are:
 //
-//   - kill -9 of each server in turn during writes, or of all at once:
-//     TestEachServerKilledWhileWrittenTo, TestAllServersKilledAtOnce
-//   - all replicas of a key down, returning in any order: TestAllReplicasOfAKeyDown
 //   - kill -9 of each process during backups of the bank workload: TestBackupsWhileAllAreKilled
-//   - kill -9 of the router with a non-empty request table and buffer, or together with servers; a full restart:
-//     TestRouterKilledWithTableAndBuffer, TestRouterAndServersKilledTogether, TestWholeStoreDownAndUp
+//   - kill -9 of a single router with a non-empty request table and buffer: TestRouterKilledWithTableAndBuffer
 //   - kill -9 of all processes while only group rows hold acknowledged transactions: TestStoreKilledWithGroupRows
-//   - the leader of three routers is killed, frozen, or partitioned from the followers or the servers:
-//     TestLeaderKilled, TestLeaderFrozen, TestLeaderCutOff, TestLeaderWithoutServers
+//   - the leader of three routers is partitioned from the followers or the servers:
+//     TestLeaderCutOff, TestLeaderWithoutServers
 //   - the leader, or all three routers, are partitioned from two of five servers: TestLeaderCutOffFromTwoServers,
 //     TestAllRoutersCutOffFromTwoServers
 //   - the leader is killed while producers resend XADD with IDMP: TestResentMessagesAreAddedOnce
@@ -27,8 +26,7 @@
 //   - a rolling restart of all processes: TestRollingRestart
 //   - a server's volume is wiped, swapped with another's, or restored from an old copy: TestWipedVolume,
 //     TestVolumeOfAnotherNumber, TestOldVolumeRestored
-//   - SIGSTOP, shorter and longer than every timeout: TestServersPaused, TestAllServersPaused,
-//     TestRouterPaused; of the leader behind HAProxy: TestHAProxyWithFrozenLeader
+//   - SIGSTOP of a single router: TestRouterPaused; of the leader behind HAProxy: TestHAProxyWithFrozenLeader
 //   - partition, one-way loss, flapping, links stalled and released in random order:
 //     TestPartition, TestOneWayLoss, TestFlappingLink, TestCloggedLinks
 //   - latency, low bandwidth, one-byte writes, half-open connections, resets within a frame or a reply:
@@ -60,6 +58,7 @@
 //     TestStalledClientsAreDisconnected
 //   - clients that close, half-close or reset while they are paused or blocked, or that quit before they have read
 //     their replies: TestConnectionEnds, TestConnectionEndsOverEncryptedLinks
+//   - clients that close during a stall, at once or after a timeout: TestHangUpsInAStall
 //
 // TestHostileClients measures the effect of abusive clients on the others. Pass -full for the full size.
 //

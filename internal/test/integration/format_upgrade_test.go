@@ -181,7 +181,8 @@ func TestLastReleaseContainerAndUpgradeFormat(t *testing.T) {
 func TestLastReleaseJoinsANewStore(t *testing.T) {
 	old := releaseWithoutDocuments(t)
 	t.Parallel()
-	for name, routers := range map[string]int{"server": 1, "router": 3} {
+	for _, routers := range selectLayouts(1, 3) {
+		name := map[int]string{1: "server", 3: "router"}[routers]
 		t.Run(name, func(t *testing.T) {
 			s := defineStore(t, testbed.Config{Routers: routers, Flags: timings})
 			switch {

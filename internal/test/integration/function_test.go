@@ -16,23 +16,29 @@ import (
 // change of the libraries, the loaded scripts or the database numbers.
 func TestCodeAndSwapsOutliveTheRouter(t *testing.T) {
 	t.Parallel()
-	t.Run("one router", func(t *testing.T) {
-		runScenario(t, func(s *scenario) {
-			changeAndKill(s, func() {
-				s.Router.Kill()
-				s.startRouter()
-			})
+	tests := map[int]func(*testing.T){1: testCodeOutlivesOneRouter, 3: testCodeOutlivesTheLeader}
+	for _, routers := range selectLayouts(1, 3) {
+		t.Run(layoutNames[routers], tests[routers])
+	}
+}
+
+func testCodeOutlivesOneRouter(t *testing.T) {
+	runScenario(t, func(s *scenario) {
+		changeAndKill(s, func() {
+			s.Router.Kill()
+			s.startRouter()
 		})
 	})
-	t.Run("three routers", func(t *testing.T) {
-		runGroupScenario(t, func(s *scenario) {
-			changeAndKill(s, func() {
-				p := s.leader()
-				p.Kill()
-				s.awaitProgress()
-				require.NoError(s.T, p.Start())
-				s.awaitLog(p, "this router follows")
-			})
+}
+
+func testCodeOutlivesTheLeader(t *testing.T) {
+	runGroupScenario(t, func(s *scenario) {
+		changeAndKill(s, func() {
+			p := s.leader()
+			p.Kill()
+			s.awaitProgress()
+			require.NoError(s.T, p.Start())
+			s.awaitLog(p, "this router follows")
 		})
 	})
 }

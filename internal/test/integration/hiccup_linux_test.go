@@ -38,10 +38,11 @@ const (
 //test:timing
 func TestHiccups(t *testing.T) {
 	var stores sync.WaitGroup
-	for layout, routers := range map[string]int{"OneProcess": 0, "OneRouter": 1, "ThreeRouters": 3} {
-		for _, fault := range hiccupFaults {
+	layouts := [][]int{selectLayouts(3, 0, 1), selectLayouts(1, 0, 3), selectLayouts(0, 1, 3)} // by fault
+	for i, fault := range hiccupFaults {
+		for _, routers := range layouts[i] {
 			stores.Go(func() {
-				t.Run(layout+fault.name, func(t *testing.T) { checkHiccups(t, routers, fault) })
+				t.Run(layoutNames[routers]+fault.name, func(t *testing.T) { checkHiccups(t, routers, fault) })
 			})
 		}
 	}

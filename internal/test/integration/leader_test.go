@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -18,14 +17,8 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
-const (
-	// leaderKills is the minimum number of leader kills. -for extends the test.
-	leaderKills = 4
-	// betweenKills is the interval between kills with -for.
-	betweenKills = 15 * time.Second
-	// maxGap is the longest tolerated outage, on a machine shared with other tests.
-	maxGap = 10 * time.Second
-)
+// maxGap is the longest tolerated outage, on a machine shared with other tests.
+const maxGap = 10 * time.Second
 
 // quickFailover saves time in the tests that wait for the replacement of a silent leader.
 const quickFailover = "--failover-after=1s"
@@ -48,40 +41,6 @@ func (s *scenario) leader() *testbed.Program {
 // forEachPartition calls cut for a symmetric partition and both asymmetric ones, repeatedly if -for is set.
 func (s *scenario) forEachPartition(cut func(sent, received bool)) {
 	repeat(s.T, 1, func() { cut(true, true); cut(true, false); cut(false, true) })
-}
-
-func TestLeaderKilled(t *testing.T) {
-	runGroupScenario(t, func(s *scenario) {
-		repeat(t, leaderKills, func() {
-			p := s.leader()
-			p.Kill()
-			s.awaitProgress()
-			require.NoError(s.T, p.Start())
-			s.awaitLog(p, "this router follows")
-			if *duration > 0 {
-				<-time.After(betweenKills)
-			}
-		})
-	})
-}
-
-// A frozen leader resumes and briefly believes that it still leads. It must not serve stale reads.
-func TestLeaderFrozen(t *testing.T) {
-	runGroupScenario(t, func(s *scenario) {
-		repeat(t, 3, func() {
-			p := s.leader()
-			require.NoError(s.T, p.Signal(syscall.SIGSTOP))
-			s.until("another router leads", func(context.Context) (bool, string) {
-				next := s.Leader()
-				return next != nil && next != p, "no such leader"
-			})
-			s.awaitProgress()
-			mark := p.LogPosition()
-			require.NoError(s.T, p.Signal(syscall.SIGCONT))
-			s.awaitLogAfter(p, mark, "this router follows")
-			s.awaitProgress()
-		})
-	}, quickFailover)
 }
 
 // A leader that is partitioned from its followers still reaches its servers and clients. It must stop

@@ -7,37 +7,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-func TestServersPaused(t *testing.T) {
-	runScenario(t, func(s *scenario) {
-		for i, p := range s.Servers {
-			require.NoError(s.T, p.Signal(syscall.SIGSTOP)) // shorter than any timeout, on a fast machine
-			require.NoError(s.T, p.Signal(syscall.SIGCONT))
-			s.awaitProgress()
-			require.NoError(s.T, p.Signal(syscall.SIGSTOP)) // longer than every timeout
-			s.awaitState(i, "away")
-			s.awaitProgress()
-			require.NoError(s.T, p.Signal(syscall.SIGCONT))
-			s.awaitInSync()
-		}
-	})
-}
-
-func TestAllServersPaused(t *testing.T) {
-	runScenario(t, func(s *scenario) {
-		for _, p := range s.Servers {
-			require.NoError(s.T, p.Signal(syscall.SIGSTOP))
-		}
-		for i := range s.Servers {
-			s.awaitState(i, "away")
-		}
-		s.awaitProgress()
-		for _, p := range s.Servers {
-			require.NoError(s.T, p.Signal(syscall.SIGCONT))
-		}
-		s.awaitInSync()
-	})
-}
-
+// A single router resumes with the same core, whereas the paused leader of chaos/mixed is replaced.
 func TestRouterPaused(t *testing.T) {
 	runScenario(t, func(s *scenario) {
 		mark := s.Servers[0].LogPosition()

@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -10,8 +9,6 @@ import (
 
 	"github.com/distributedstorage/ds/internal/test/require"
 )
-
-var volumeFlips = flag.Int("volume-flips", 1, "flipped bits for each file in TestFlippedBitInRedisFiles")
 
 // The store's own files are intact, so a start needs no setting, and has all keys.
 func TestFlippedBitInRedisFiles(t *testing.T) {
@@ -22,7 +19,7 @@ func TestFlippedBitInRedisFiles(t *testing.T) {
 	require.NoError(t, original.db.Eval(t.Context(), fill, nil).Err())
 	original.stop()
 	for _, name := range []string{"dump.rdb", "appendonly.aof", "redis-files.json"} {
-		for trial := range *volumeFlips {
+		for trial := range require.Seeds(t, 1) {
 			t.Run(fmt.Sprint(name, ",", trial), func(t *testing.T) {
 				t.Parallel()
 				v := newSharedVolume(t, original.directives...)

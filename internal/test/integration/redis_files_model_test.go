@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -11,8 +10,6 @@ import (
 
 	"github.com/distributedstorage/ds/internal/test/require"
 )
-
-var volumeSeeds = flag.Int("volume-seeds", 2, "number of histories in TestSharedVolumeHistories")
 
 // volumeModel predicts the value of one key, which each write makes unique, in each part of a volume.
 type volumeModel struct {
@@ -36,7 +33,8 @@ type savedDump struct{ value, contents string }
 // the value that the model predicts, which is never older than with Redis alone, or refuse for a reason in
 // the model.
 func TestSharedVolumeHistories(t *testing.T) {
-	for seed := range *volumeSeeds {
+	t.Parallel()
+	for seed := range require.Seeds(t, 2) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			m := &volumeModel{sharedVolume: newSharedVolume(t), random: rand.New(rand.NewPCG(uint64(seed), 0)), appendOnly: seed%2 == 1}

@@ -82,6 +82,18 @@ func runScenario(t *testing.T, inject func(s *scenario), settings ...string) {
 	repeat(t, 1, func() { startStore(t, binaries, 1, settings...).underLoad(robustness.Scenario{}, inject) })
 }
 
+// selectLayouts returns the layouts that a test runs: usual, and in a full run also the others. Tests should differ
+// in their usual layout.
+func selectLayouts[L any](usual L, others ...L) []L {
+	if require.IsFullRun() || *full {
+		return append([]L{usual}, others...)
+	}
+	return []L{usual}
+}
+
+// layoutNames has the name of each layout, by its number of routers. The one process counts as none.
+var layoutNames = map[int]string{0: "OneProcess", 1: "OneRouter", 3: "ThreeRouters"}
+
 // repeat calls do the given number of times, and then until -for has passed.
 func repeat(t *testing.T, times int, do func()) {
 	for end := time.Now().Add(*duration); !t.Failed() && (times > 0 || time.Now().Before(end)); times-- {

@@ -47,7 +47,8 @@ func (s *scenario) awaitReportedRelease(release string) {
 func TestLastReleaseKeepsANewStoreAtItsLevel(t *testing.T) {
 	old := releaseAtLevelDocuments(t)
 	t.Parallel()
-	for name, routers := range map[string]int{"server": 1, "router": 3} {
+	for _, routers := range selectLayouts(3, 1) {
+		name := map[int]string{1: "server", 3: "router"}[routers]
 		t.Run(name, func(t *testing.T) {
 			s := defineStore(t, testbed.Config{Routers: routers, Flags: timings})
 			p, earlier := s.Servers[2], old.Server

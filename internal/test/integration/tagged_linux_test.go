@@ -32,22 +32,19 @@ const taggedConnections = 100
 // cuts between writes, but not the timing.
 func TestTaggedReplies(t *testing.T) {
 	t.Parallel()
-	for _, v := range []struct {
+	type layout struct {
 		name      string
 		routers   int // 0 for the one process
 		fourLoops bool
-		needsFull bool
-	}{
-		{name: "OneProcess"},
-		{name: "OneProcessFourLoops", fourLoops: true},
-		{name: "OneRouter", routers: 1, needsFull: true},
-		{name: "OneRouterFourLoops", routers: 1, fourLoops: true},
-		{name: "ThreeRouters", routers: 3},
-		{name: "ThreeRoutersFourLoops", routers: 3, fourLoops: true, needsFull: true},
-	} {
-		if v.needsFull && !*full {
-			continue
-		}
+	}
+	for _, v := range selectLayouts(
+		layout{name: "OneProcessFourLoops", fourLoops: true},
+		layout{name: "OneProcess"},
+		layout{name: "OneRouter", routers: 1},
+		layout{name: "OneRouterFourLoops", routers: 1, fourLoops: true},
+		layout{name: "ThreeRouters", routers: 3},
+		layout{name: "ThreeRoutersFourLoops", routers: 3, fourLoops: true},
+	) {
 		t.Run(v.name, func(t *testing.T) {
 			t.Parallel()
 			repeat(t, 1, func() { checkTaggedReplies(t, v.routers, v.fourLoops) })

@@ -8,7 +8,7 @@ type Occupancy struct {
 	MemoryLimit  uint64 // bytes of memory for all keys
 	DiskRoom     uint64 // bytes that the log may take: its present size, and the free space above the reserve
 	DiskReserve  uint64 // bytes that the server keeps free; compaction is urgent below twice as many
-	DiskSize     uint64 // bytes of the whole file system; 0 before DiskProtocol
+	DiskSize     uint64 // bytes of the whole file system, less the server's checkpoints; 0 before DiskProtocol
 	DiskID       uint64 // equal for servers that share a file system; 0 if unknown, and before DiskProtocol
 }
 

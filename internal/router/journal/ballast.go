@@ -32,11 +32,6 @@ type ballastFS struct {
 	files           int   // spare files that currently exist
 }
 
-// truncater is a file system that can shrink a file, which frees the space immediately.
-type truncater interface {
-	Truncate(name string, size int64) error
-}
-
 const (
 	// diskToMemTableRatio limits a memtable to this fraction of a small disk.
 	diskToMemTableRatio = 128
@@ -59,7 +54,7 @@ func newBallastFS(fs vfs.FS, dir string, memTable uint64) (*ballastFS, uint64) {
 		return r, memTable
 	}
 	memTable = max(min(memTable, u.TotalBytes/diskToMemTableRatio), minMemTable)
-	if _, ok := fs.(truncater); !ok {
+	if _, ok := fs.(hostfs.Truncater); !ok {
 		return r, memTable
 	}
 	r.memTable, r.maxSize = int64(memTable), int64(u.TotalBytes/8)
@@ -165,7 +160,7 @@ func (r *ballastFS) releaseSpace(bytes int64, isCompaction bool) bool {
 		has -= r.target - r.compactionQuota
 	}
 	bytes = min(max(bytes, minReleaseBytes), has)
-	if bytes <= 0 || r.FS.(truncater).Truncate(r.name, r.size-bytes) != nil {
+	if bytes <= 0 || r.FS.(hostfs.Truncater).Truncate(r.name, r.size-bytes) != nil {
 		return false
 	}
 	r.size -= bytes

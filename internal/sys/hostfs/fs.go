@@ -57,6 +57,11 @@ func (s fileSystem) OpenDir(name string) (vfs.File, error) {
 	return directory{f}, nil
 }
 
+// Truncater is a file system that can shrink a file, which frees the space immediately.
+type Truncater interface {
+	Truncate(name string, size int64) error
+}
+
 // Truncate shortens a file and syncs it, because some file systems free the space only then.
 func (s fileSystem) Truncate(name string, size int64) error {
 	f, err := os.OpenFile(name, os.O_WRONLY, 0)

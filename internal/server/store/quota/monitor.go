@@ -112,11 +112,12 @@ func (r *Monitor) Update(bytes, keys, values int64) {
 	r.setUsage(&r.memory, keys)
 	r.written += bytes
 	if r.written > max(0, r.free-r.reserve)/pollDivisor || time.Since(r.polledAt) >= pollInterval {
-		r.pollDisk()
+		r.PollDisk()
 	}
 }
 
-func (r *Monitor) pollDisk() {
+// PollDisk measures the free disk space now.
+func (r *Monitor) PollDisk() {
 	r.polledAt, r.written = time.Now(), 0
 	u, err := r.fs.GetDiskUsage(r.dir)
 	if err != nil { // not every file system reports usage
@@ -159,9 +160,8 @@ func (r *Monitor) DiskNearWarning() bool { return r.disk.thousandths() >= rearmT
 // Free returns the free disk space in bytes.
 func (r *Monitor) Free() int64 { return r.free }
 
-// MeasureDiskRoom polls the disk, and returns the size up to which files of the given bytes may grow.
-func (r *Monitor) MeasureDiskRoom(bytes int64) int64 {
-	r.pollDisk()
+// ComputeDiskRoom returns the size up to which files of the given bytes may grow.
+func (r *Monitor) ComputeDiskRoom(bytes int64) int64 {
 	if r.free == math.MaxInt64 {
 		return r.free
 	}

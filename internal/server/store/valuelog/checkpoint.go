@@ -72,6 +72,9 @@ func (c *checkpointer) estimateSize() int64 {
 	return int64(c.ratio * float64(c.keydir.Size()))
 }
 
+// fileBytes returns a lower bound on the disk space of both checkpoint files.
+func (c *checkpointer) fileBytes() int64 { return max(c.size, c.reserved) + c.reserved }
+
 // oversized reports whether a file is too large to be worth keeping for the given content size.
 func oversized(file, content int64) bool { return file > 4*content+stepBytes }
 

@@ -41,7 +41,8 @@
 //
 // While disk space is low, the thresholds do not apply and all garbage is reclaimed. On a full disk the log
 // continues in preallocated segments, one of which is always kept for compaction. Writes that free space
-// therefore succeed as long as they do free space.
+// therefore succeed as long as they do free space. The unused ends of segments are truncated
+// (segment_trimming.go).
 //
 // # Torn writes and corruption
 //

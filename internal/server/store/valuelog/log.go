@@ -235,6 +235,9 @@ func (l *log) rotate(need int64) error {
 	}
 	l.addSegment(next)
 	l.active, l.rotated = next, true
+	if l.pool.lowOnSpace { // a file for another large batch could take the space that keeps the store writable
+		need = 0
+	}
 	l.pool.prepareNext(l.segmentSize(need), 0)
 	return nil
 }

@@ -76,7 +76,7 @@ func (s *Store) Maintain() replica.Maintenance {
 		return replica.NoMaintenance
 	}
 	m := &s.maintenance
-	reclaims := m.garbageNearsWarning()
+	reclaims := m.garbageNearsWarning() || m.needsTrimming()
 	if s.lowOnSpace() || reclaims {
 		m.pace(0)
 	}
@@ -111,6 +111,9 @@ const maxStallSteps = 200
 // ensureSpace reports whether size bytes can be appended to the log. If the disk has no space for another
 // segment, it first runs maintenance to free some.
 func (m *maintenance) ensureSpace(size int64) bool {
+	if size > m.log.segmentSize(0) && size+m.log.pool.minSize >= m.quota.Free() {
+		m.reclaimForBatch(size)
+	}
 	for range maxStallSteps {
 		m.log.pool.replenishIfFailed(m.log.segmentSize(0))
 		if m.log.canAppend(size) {
@@ -124,8 +127,29 @@ func (m *maintenance) ensureSpace(size int64) bool {
 	return false
 }
 
-// step starts the next step of a checkpoint or compaction, and returns false if there is no
-// work.
+// reclaimForBatch runs maintenance until the disk has space for a batch that needs a segment of its own. A batch
+// that exceeds the disk's reserve can lack space while garbage is still tolerated.
+func (m *maintenance) reclaimForBatch(size int64) {
+	m.awaitsSpace = true
+	defer func() { m.awaitsSpace = false }()
+	pool := m.log.pool
+	for range maxStallSteps {
+		m.task.finish(true)
+		pool.awaitTasks()
+		pool.replenish(m.log.segmentSize(0), true)
+		pool.awaitTasks()
+		m.quota.PollDisk()
+		if m.err() != nil || m.quota.Free() > size+pool.minSize {
+			return
+		}
+		hasWork := m.step()
+		if !hasWork && !pool.hasSurplus(m.log.segmentSize(0)) {
+			return
+		}
+	}
+}
+
+// step starts the next step of a checkpoint, compaction or trimming, and returns false if there is no work.
 func (m *maintenance) step() bool {
 	rotated := m.log.rotated
 	m.log.rotated = false
@@ -138,6 +162,8 @@ func (m *maintenance) step() bool {
 		m.checkpointer.reserve()
 	case m.compactor.current != nil:
 		m.compactor.step()
+	case m.needsTrimming():
+		m.trimLongestTail()
 	// most of the checkpointed keys are gone
 	case m.checkpointer.size > 2*(m.keydir.Size()+m.log.pool.minSize) && m.forceCheckpoint():
 	case rotated || m.needsCompaction():

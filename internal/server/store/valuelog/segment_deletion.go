@@ -41,6 +41,9 @@ func (f *segmentPool) hasSurplus(size int64) bool {
 // deleteSurplus starts deleting as many surplus segments as the pacer allows, or all of them if the disk is
 // low on space.
 func (f *segmentPool) deleteSurplus(size int64, lowOnSpace bool) {
+	if lowOnSpace {
+		f.moveMisfitsFirst(size)
+	}
 	switch {
 	case !f.hasSurplus(size):
 		f.pacer = deletionPacer{}
@@ -57,6 +60,18 @@ func (f *segmentPool) deleteSurplus(size int64, lowOnSpace bool) {
 	}
 	if len(gone) > 0 {
 		f.startDelete(gone)
+	}
+}
+
+// moveMisfitsFirst orders the spare segments so that those of unsuitable sizes are deleted first. A large one
+// withholds free space, and a trimmed one is too small for the reserve.
+func (f *segmentPool) moveMisfitsFirst(size int64) {
+	misfits := 0
+	for i, s := range f.spare {
+		if !s.isNear(size) {
+			f.spare[i], f.spare[misfits] = f.spare[misfits], s
+			misfits++
+		}
 	}
 }
 

@@ -69,6 +69,7 @@ type segmentPool struct {
 	next       *segment   // nil if there is no space for one
 	spare      []*segment // segments without live data
 	failed     error      // why the next segment or the reserve could not be created
+	lowOnSpace bool       // as of the latest call of replenish
 	tried      time.Time
 	syncs      atomic.Int32 // log syncs since the last new file was started
 
@@ -86,6 +87,7 @@ const reservedSegments = 2
 // replenish creates the next segment if it is missing, and refills the reserve. Otherwise it deletes surplus
 // spare segments.
 func (f *segmentPool) replenish(size int64, lowOnSpace bool) {
+	f.lowOnSpace = lowOnSpace
 	f.task.finish(false)
 	f.deletion.finish(false)
 	if f.next != nil && len(f.spare) >= reservedSegments && hostfs.IsFull(f.failed) {
@@ -122,8 +124,11 @@ func (f *segmentPool) awaitTasks() {
 // canReuse reports whether a spare segment is close enough to size to be reused. On a full disk any segment
 // is.
 func (f *segmentPool) canReuse(s *segment, size int64) bool {
-	return f.failed != nil || s.size >= size/2 && s.size <= 2*size
+	return f.failed != nil || s.isNear(size)
 }
+
+// isNear reports whether the segment's size is within a factor of two of size.
+func (s *segment) isNear(size int64) bool { return s.size >= size/2 && s.size <= 2*size }
 
 // findReusable returns the index of a suitable spare segment of at least need bytes, or -1. It uses the
 // reserve only after creating a segment has failed.

@@ -6,6 +6,8 @@ import (
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/distributedstorage/ds/internal/test/sim/crashfs"
 )
 
 // sharedDisk is an in-memory disk of fixed size, part of which other processes use.
@@ -39,6 +41,13 @@ func (d *sharedDisk) Remove(name string) error {
 func (d *sharedDisk) Rename(from, to string) error {
 	d.used -= d.length(to)
 	return d.MemFS.Rename(from, to)
+}
+
+// Truncate implements hostfs.Truncater. A MemFS cannot shorten a file, so the name gets a new one. Open handles keep
+// the old content, which suffices for a file that is only read.
+func (d *sharedDisk) Truncate(name string, size int64) error {
+	d.used -= d.length(name) - size
+	return crashfs.Replace(d.MemFS, d.PathDir(name), name, crashfs.Content(d.MemFS, name)[:size])
 }
 
 // Link implements vfs.FS.

@@ -31,6 +31,7 @@ type volume struct {
 	quota       quota.Monitor
 	cache       *valuecache.Cache
 	pendingFill pendingFill
+	awaitsSpace bool // a batch waits in reclaimForBatch
 
 	lsn    atomic.Uint64 // LSN of the latest batch
 	synced atomic.Uint64
@@ -63,7 +64,7 @@ func (v *volume) stateSum() uint64 {
 
 // lowOnSpace reports whether the disk is too full to tolerate garbage.
 func (v *volume) lowOnSpace() bool {
-	return v.quota.DiskPressure() != quota.Ample || v.log.pool.failed != nil
+	return v.quota.DiskPressure() != quota.Ample || v.log.pool.failed != nil || v.awaitsSpace
 }
 
 // beginFrame starts a frame. It fills the cache first, because the new frame reuses the previous frame's

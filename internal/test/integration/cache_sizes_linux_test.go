@@ -1,0 +1,49 @@
+package integration
+
+import (
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+// A cache keeps accepting writes while the size of its values changes.
+func TestCacheEvictsValuesOfAnySize(t *testing.T) {
+	t.Parallel()
+	t.Run("one disk", func(t *testing.T) { sweepValueSizes(t, true) })
+	if require.IsFullRun() {
+		t.Run("a disk for each server", func(t *testing.T) { sweepValueSizes(t, false) })
+	}
+}
+
+func sweepValueSizes(t *testing.T, sharesDisk bool) {
+	const serverMiB = 8 // segments have 64 KiB
+	s := defineStore(t, testbed.Config{Routers: 1, Flags: []string{"--maxmemory=1gb", "--maxmemory-policy=allkeys-lru"}})
+	dir := t.TempDir()
+	if sharesDisk {
+		mount(t, dir, serverMiB*len(s.Servers))
+	}
+	for i, p := range s.Servers {
+		p.Dir = filepath.Join(dir, strconv.Itoa(i))
+		if !sharesDisk {
+			mount(t, p.Dir, serverMiB)
+		}
+	}
+	require.NoError(t, s.Start(s.ctx))
+	s.awaitInSync()
+	for phase, lengths := range [][]int{{15_000}, {22_000}, {100_000, 200}, {400_000}, {33_000}} {
+		for key, written := 0, 0; written < 2*serverMiB<<20; key++ {
+			value := strings.Repeat("v", lengths[key%len(lengths)])
+			err := s.client.Set(s.ctx, fmt.Sprint(phase, ":", key), value, 0).Err()
+			if err != nil {
+				t.Fatalf("write %d of values of %v bytes: %v", key, lengths, err)
+			}
+			written += len(value)
+		}
+	}
+	s.awaitInSync()
+}

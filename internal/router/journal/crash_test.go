@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/distributedstorage/ds/internal/test/draw"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -23,8 +24,8 @@ type crashRun struct {
 	random *rand.Rand
 }
 
-func newCrashRun() *crashRun {
-	return &crashRun{after: []string{""}, rows: map[string]string{}, random: rand.New(rand.NewPCG(1, 2))}
+func newCrashRun(seed uint64) *crashRun {
+	return &crashRun{after: []string{""}, rows: map[string]string{}, random: rand.New(rand.NewPCG(seed, 2))}
 }
 
 // step adds one to four operations and enqueues them; it returns the last sequence.
@@ -43,6 +44,9 @@ func (c *crashRun) step(j *Journal) uint64 {
 			}
 		default:
 			value := fmt.Sprint(seq) + strings.Repeat("x", c.random.IntN(2000))
+			if c.random.IntN(4) == 0 {
+				value = drawValue(c.random)
+			}
 			c.set(seq, key, value)
 			c.rows[key] = value
 		}
@@ -50,6 +54,12 @@ func (c *crashRun) step(j *Journal) uint64 {
 	}
 	c.send(j)
 	return uint64(len(c.after) - 1)
+}
+
+// drawValue returns a value whose length is at a boundary of a varint, or exceeds a block of a table or of the WAL.
+func drawValue(random *rand.Rand) string {
+	lengths := []int{0, 1, 127, 128, 4 << 10, 16 << 10, 33 << 10}
+	return strings.Repeat(string(rune(random.IntN(4))), lengths[random.IntN(len(lengths))])
 }
 
 func dump(rows map[string]string) string {
@@ -88,9 +98,9 @@ func countLossyCrashes(t *testing.T, durability *pebble.WriteOptions) int {
 	j := openMem(t, fs)
 	j.sync = durability
 	_, until := watch(j)
-	run := newCrashRun()
+	run := newCrashRun(1)
 	count := 0
-	for range 60 {
+	for range require.Seeds(t, 60) {
 		seq := run.step(j)
 		until(seq)
 		for _, unsynced := range []int{0, 100} {
@@ -120,6 +130,12 @@ func TestCrashesCatchAMissingSync(t *testing.T) {
 // At every file system operation, the disk holds a prefix of the journal's operations that includes all
 // reported ones.
 func TestCrashAnywhereLeavesAPrefix(t *testing.T) {
+	for seed := range require.Seeds(t, uint64(3)) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { crashAnywhere(t, seed) })
+	}
+}
+
+func crashAnywhere(t *testing.T, seed uint64) {
 	mem := vfs.NewCrashableMem()
 	type crash struct {
 		fs       *vfs.MemFS
@@ -143,17 +159,14 @@ func TestCrashAnywhereLeavesAPrefix(t *testing.T) {
 	reports := make(chan uint64, 1024)
 	j.Start(func(r *Report) { reported.Store(r.Synced); reports <- r.Synced })
 	armed.Store(true)
-	run := newCrashRun()
+	run := newCrashRun(seed)
 	var seq uint64
-	for i := range 40 {
-		seq = run.step(j)
-		if i%3 == 0 { // otherwise several steps share a commit
-			for <-reports < seq {
-			}
+	for range 6 {
+		for range draw.Burst(run.random, 60) { // these steps may share a commit, of many blocks of the WAL
+			seq = run.step(j)
 		}
-	}
-	for reported.Load() < seq {
-		<-reports
+		for <-reports < seq {
+		}
 	}
 	armed.Store(false)
 	closeNow(t, j)

@@ -18,7 +18,7 @@ import (
 func TestLargeStepIsAPebbleBatch(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	drawText := func() string { return strings.Repeat("x", random.IntN(1<<random.IntN(16))) }
-	for range 200 {
+	for range require.Seeds(t, 200) {
 		var s script
 		var want pebble.Batch
 		for range 1 + random.IntN(5) {

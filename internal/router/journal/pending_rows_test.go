@@ -16,6 +16,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/coord/rows"
 	routers "github.com/distributedstorage/ds/internal/router/raftcore"
+	"github.com/distributedstorage/ds/internal/test/draw"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -28,6 +29,7 @@ type hintRun struct {
 	rows  map[string]string
 
 	chunkBytes int
+	burst      int // steps that are left before commitAndCheck reads the rows
 }
 
 func newHintRun(t *testing.T, fs vfs.FS) *hintRun {
@@ -105,10 +107,22 @@ func (r *hintRun) changeRandomRows(random *rand.Rand) {
 			r.setRow(string(rows.MetaKey), fmt.Sprint(r.index))
 		case n < 25:
 			r.deleteRow(key)
+		case n < 28:
+			r.setRow(key, drawValue(random))
 		default:
 			r.setRow(key, strings.Repeat(fmt.Sprint(r.index), n%3))
 		}
 	}
+}
+
+// commitAndCheck commits the batch, and compares the rows with the model after each burst of steps.
+func (r *hintRun) commitAndCheck(random *rand.Rand, capacity int) {
+	r.commitBatch(0)
+	if r.burst == 0 {
+		checkRows(r.t, r.j, r.rows)
+		r.burst = draw.Burst(random, capacity)
+	}
+	r.burst--
 }
 
 func checkRows(t *testing.T, j *Journal, want map[string]string) {
@@ -134,7 +148,7 @@ func TestPendingRowsSurviveACrashAnywhere(t *testing.T) {
 		}
 		return nil
 	})))
-	for range 50 {
+	for range require.Seeds(t, 50) {
 		r.changeRandomRows(random)
 		r.commitBatch(r.index / 9 * 9)
 		mu.Lock()
@@ -157,7 +171,7 @@ func TestPendingRowsSurviveACrashAnywhere(t *testing.T) {
 		longest = max(longest, len(steps))
 		closeNow(t, j)
 	}
-	if longest < 5 {
+	if longest < 5 && require.IsFullScale(t) {
 		t.Errorf("no crash lost more than %d steps: the test proves nothing", longest)
 	}
 }
@@ -166,12 +180,11 @@ func TestPendingRowsMatchTheModel(t *testing.T) {
 	r, random := newHintRun(t, vfs.NewMem()), rand.New(rand.NewPCG(3, 4))
 	_, err := r.j.Join(0, 1)
 	require.NoError(t, err)
-	for range 3000 {
+	for range require.Seeds(t, 3000) {
 		r.changeRandomRows(random)
-		if r.commitBatch(0); random.IntN(10) == 0 {
-			checkRows(t, r.j, r.rows)
-		}
+		r.commitAndCheck(random, 30)
 	}
+	checkRows(t, r.j, r.rows)
 }
 
 func TestReadSeesPendingRows(t *testing.T) {
@@ -358,31 +371,29 @@ func TestSplitStepsMatchTheModel(t *testing.T) {
 	r, random := newHintRun(t, vfs.NewMem()), rand.New(rand.NewPCG(5, 6))
 	require.Success(t)(r.j.Join(0, 1))
 	filler := strings.Repeat("v", routers.MaxChunkBytes)
-	for range 150 {
+	for range require.Seeds(t, 150) {
 		r.changeRandomRows(random)
 		if random.IntN(2) == 0 {
 			r.setRow(makeHintKey(100), filler)
 			r.deleteRow(makeHintKey(100))
 			r.changeRandomRows(random)
 		}
-		if r.commitBatch(0); random.IntN(3) == 0 {
-			checkRows(t, r.j, r.rows)
-		}
+		r.commitAndCheck(random, minMemTable/routers.MaxChunkBytes)
 	}
+	checkRows(t, r.j, r.rows)
 }
 
 // The chunks of a step may end within any key, length or value.
 func TestTinyChunksMatchTheModel(t *testing.T) {
 	r, random := newHintRun(t, vfs.NewMem()), rand.New(rand.NewPCG(7, 8))
 	require.Success(t)(r.j.Join(0, 1))
-	for range 1000 {
+	for range require.Seeds(t, 1000) {
 		r.chunkBytes = 1 + random.IntN(20)
 		r.changeRandomRows(random)
 		r.setRow(makeHintKey(random.IntN(12)), strings.Repeat("v", random.IntN(300)))
-		if r.commitBatch(0); random.IntN(5) == 0 {
-			checkRows(t, r.j, r.rows)
-		}
+		r.commitAndCheck(random, 12)
 	}
+	checkRows(t, r.j, r.rows)
 }
 
 // A step that ends within a record is not deferred, so Pebble reports it.

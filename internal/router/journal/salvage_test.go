@@ -3,7 +3,6 @@ package journal
 import (
 	"bytes"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -18,8 +17,6 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
-
-var flipTrials = flag.Int("flips", 8, "flipped bits for each kind of file")
 
 // writeHints returns a closed journal with 20 hints in a table, and 20 in a WAL of two blocks.
 func writeHints(t *testing.T) string {
@@ -78,7 +75,7 @@ func TestFlippedBitIsCorrected(t *testing.T) {
 	want, err := concatenateRows(original)
 	require.NoError(t, err)
 	for _, pattern := range []string{"*.log", "*.sst", "MANIFEST-*", "OPTIONS-*"} {
-		for trial := range *flipTrials {
+		for trial := range require.Seeds(t, 8) {
 			t.Run(fmt.Sprint(pattern, trial), func(t *testing.T) {
 				random := rand.New(rand.NewPCG(1, uint64(trial)))
 				dir := copyAndDamage(t, original, pattern, func(b []byte) []byte {

@@ -61,7 +61,7 @@ func TestAgainstModel(t *testing.T) {
 	}
 	var d Directory
 	model := map[modelEntry]kv.Head{}
-	for round := range 6 {
+	for round := range require.Seeds(t, 6) {
 		for i := range 8000 {
 			o := keys[rng.IntN(len(keys))]
 			if rng.IntN(10) < 3+4*(round%2) {

@@ -8,6 +8,8 @@ import (
 
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/draw"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // CountLive, Keyspace and Expire agree with the records under writes, removals and clock changes, and seldom
@@ -21,9 +23,16 @@ func TestCountLive(t *testing.T) {
 	}
 	rng, d, heads := rand.New(rand.NewPCG(1, 2)), new(Directory), make([]kv.Head, len(keys))
 	now, counts, scans := int64(1e12), 0, 0
-	for range 100_000 {
+	burst := 0 // changes that are left before the next count
+	for range require.Seeds(t, 100_000) {
 		i := rng.IntN(len(keys))
-		switch n, hash := rng.IntN(1000), kv.HashKey(1, keys[i]); {
+		n := rng.IntN(1000)
+		if burst > 0 {
+			n, burst = rng.IntN(455), burst-1
+		} else if rng.IntN(100) == 0 {
+			burst = draw.Burst(rng, len(keys))
+		}
+		switch hash := kv.HashKey(1, keys[i]); {
 		case n < 400:
 			expiries := []int64{0, now - 1, now, now + rng.Int64N(50), now + scheduleMillis - rng.Int64N(3), now + 1<<40}
 			heads[i] = kv.Head{Kind: kv.Live, Expiry: expiries[rng.IntN(len(expiries))]}

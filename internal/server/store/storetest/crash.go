@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // CrashVolume is a Volume that can simulate a crash.
@@ -20,17 +21,17 @@ type CrashVolume interface {
 // yield exactly the state after some batch, no older than the last sync. After a process kill, nothing may
 // be lost.
 func RunCrashes(t *testing.T, fresh func(t testing.TB) CrashVolume) {
-	for seed := range uint64(6) {
+	for seed := range require.Seeds(t, uint64(5)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			c := &crashTest{T: t, volume: fresh(t), workload: newWorkload(seed)}
 			c.open()
-			for i := range 120 {
+			for i := range 144 {
 				c.step(i)
 			}
 			if err := c.store.Close(); err != nil {
 				t.Fatal(err)
 			}
-			if c.lossy == 0 {
+			if c.lossy == 0 && require.IsFullScale(t) {
 				t.Fatal("no crash ever lost a batch: nothing was proved")
 			}
 		})

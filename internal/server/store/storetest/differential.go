@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"reflect"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // RunDifferential applies the same seeded operations to two implementations, and requires identical
 // results.
 func RunDifferential(t *testing.T, fresh, reference func(t testing.TB) Volume) {
-	for seed := range uint64(4) {
+	for seed := range require.Seeds(t, uint64(4)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { runDifferential(t, seed, fresh(t), reference(t)) })
 	}
 }

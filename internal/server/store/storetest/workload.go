@@ -8,6 +8,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/test/draw"
 )
 
 // workload generates random operations from a seed.
@@ -16,7 +17,11 @@ type workload struct {
 	keys     [databases][]string
 	versions uint64 // highest version generated so far
 	writes   int    // maximum batch size
+	burst    int    // steps that are left before the next sync
 }
+
+// poolSteps is the number of steps that write more than a store with segments of 16 KiB keeps in spare files.
+const poolSteps = 30
 
 func newWorkload(seed uint64) *workload {
 	w := &workload{Rand: rand.New(rand.NewPCG(seed, 2)), writes: 8}
@@ -42,7 +47,25 @@ func (w *workload) version() kv.Version {
 	return kv.Version{Seq: w.versions - back + 1, Router: uint16(w.IntN(2))}
 }
 
-var sizes = []int{0, 1, 30, 255, 256, 257, 300, 2000}
+var (
+	sizes = []int{0, 1, 30, 127, 128, 255, 256, 257, 300, 2000}
+	// largeSizes are a third, a half and the whole of a segment of 16 KiB, and both sides of the write buffer's limit.
+	largeSizes = []int{5500, 8 << 10, 16 << 10, 32<<10 - 1, 32 << 10}
+)
+
+// DrawValue returns an empty, small or large value of zeros or noise. There are few distinct values, so that
+// duplicates and every kind of tie occur.
+func DrawValue(random *rand.Rand) []byte {
+	size := sizes[random.IntN(len(sizes))]
+	if random.IntN(40) == 0 {
+		size = largeSizes[random.IntN(len(largeSizes))]
+	}
+	content := random.Uint64N(3)
+	if content == 0 { // like the unwritten part of a file
+		return make([]byte, size)
+	}
+	return randomBytes(content, size)
+}
 
 func (w *workload) record() replica.Write {
 	db, key := w.randomKey()
@@ -50,8 +73,7 @@ func (w *workload) record() replica.Write {
 	if w.IntN(5) == 0 {
 		kind = kv.Tombstone
 	} else {
-		// Few distinct values, so that duplicates and every kind of tie occur.
-		value = randomBytes(uint64(w.IntN(3)), sizes[w.IntN(len(sizes))])
+		value = DrawValue(w.Rand)
 	}
 	r := record(db, key, kind, int64(w.IntN(2)*1000), value, w.version())
 	if kind == kv.Live {
@@ -81,7 +103,12 @@ type step struct {
 }
 
 func (w *workload) step() step {
-	switch n := w.IntN(100); {
+	if w.burst == 0 {
+		w.burst = draw.Burst(w.Rand, poolSteps)
+		return step{"sync", syncStep}
+	}
+	w.burst--
+	switch n := w.IntN(88); {
 	case n < 70:
 		batch := w.batch()
 		return step{fmt.Sprintf("apply %d", len(batch)), func(t testing.TB, s replica.Store) string {
@@ -117,15 +144,13 @@ func (w *workload) step() step {
 	case n < 86:
 		layout := randomBytes(w.Uint64(), 1+w.IntN(7000))
 		return step{"set layout", func(t testing.TB, s replica.Store) string { return fmt.Sprint(s.SetLayout(layout)) }}
-	case n < 88:
+	default:
 		epoch := w.Uint64()
 		return step{"set identity", func(t testing.TB, s replica.Store) string {
 			id := s.Identity()
 			id.Epoch = epoch
 			return fmt.Sprint(s.SetIdentity(id))
 		}}
-	default:
-		return step{"sync", syncStep}
 	}
 }
 

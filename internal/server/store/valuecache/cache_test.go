@@ -9,6 +9,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/server/store/hashtable"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func hashOf(key int) kv.Hash { return kv.HashKey(0, fmt.Append(nil, key)) }
@@ -24,11 +25,14 @@ func TestAgainstModel(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	model := map[kv.Hash][]byte{}
 	limit, hits := int64(2<<20), 0
-	for i := range 100_000 {
+	for i := range require.Seeds(t, 100_000) {
 		hash := hashOf(r.IntN(5000))
 		switch r.IntN(8) {
 		case 0, 1, 2:
 			value := bytes.Repeat([]byte{byte(i)}, 1+r.IntN(1+r.IntN(3000)))
+			if r.IntN(100) == 0 {
+				value = bytes.Repeat(value[:1], MaxValue-r.IntN(2*alignment))
+			}
 			had := a.Get(hash, len(model[hash])) != nil
 			kept := a.Put(hash, value, i%2 == 0)
 			if !kept && limit > blockSize && (had || i%2 == 0) {
@@ -58,7 +62,7 @@ func TestAgainstModel(t *testing.T) {
 		}
 	}
 	checkInvariants(t, a)
-	if hits < 5000 {
+	if hits < 5000 && require.IsFullScale(t) {
 		t.Errorf("only %d cache hits", hits)
 	}
 }

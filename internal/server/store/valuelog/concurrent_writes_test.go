@@ -76,7 +76,8 @@ func TestWritesDuringSync(t *testing.T) {
 // Long keys give a checkpoint several chunks, between which the store applies writes and starts new segments.
 // Recovery must replay those writes, so compaction must also spare their segments.
 func TestWritesDuringCheckpoint(t *testing.T) {
-	const longKeys, keyBytes, checkpoints = 200, 8 << 10, 5
+	const longKeys, keyBytes = 200, 8 << 10
+	checkpoints := require.Seeds(t, 5)
 	mem, rng := vfs.NewCrashableMem(), rand.New(rand.NewPCG(1, 1))
 	var chunks, overlapped int // overlapped counts the checkpoints during which the log was rotated
 	var active, activeAtFirstHeads string
@@ -101,7 +102,7 @@ func TestWritesDuringCheckpoint(t *testing.T) {
 	}
 	overlapped = 0
 	for i := uint64(2); overlapped < checkpoints; i++ {
-		if i > 2000 {
+		if i > 400*uint64(max(checkpoints, 5)) {
 			t.Fatalf("the log was rotated during %d checkpoints: too few to prove anything", overlapped)
 		}
 		before := overlapped

@@ -44,9 +44,12 @@ func TestDeferredReads(t *testing.T) {
 		}
 		var pending []read
 		deferred, retry := 0, 0
-		for version := range uint64(6000) {
+		for version := range require.Seeds(t, uint64(6000)) {
 			key := fmt.Append(nil, r.IntN(1000))
 			w := live(string(key), noise(r.IntN(1000), byte(version)), version+1)
+			if r.IntN(4) == 0 {
+				w = live(string(key), storetest.DrawValue(r), version+1)
+			}
 			var a, b [1]replica.Outcome
 			_, err := s.Apply([]replica.Write{w}, a[:])
 			if _, modelErr := model.Apply([]replica.Write{w}, b[:]); err != nil || modelErr != nil || a != b {
@@ -71,7 +74,7 @@ func TestDeferredReads(t *testing.T) {
 				t.Fatalf("version %d: key %s has status %d, %d bytes; want %d, %d bytes", version, next.key, status, len(got), wantStatus, len(want))
 			}
 		}
-		if deferred < 500 || retry < 500 {
+		if require.IsFullScale(t) && min(deferred, retry) < 500 {
 			t.Errorf("%d reads were deferred, %d values were read", deferred, retry)
 		}
 		require.NoError(t, s.Close())

@@ -118,7 +118,8 @@ func TestSpaceAmplification(t *testing.T) {
 		for _, length := range []int{10, 1000, 9000} {
 			fs, rng := vfs.NewMem(), rand.New(rand.NewPCG(1, 1))
 			s := open(t, fs)
-			for i := range 4000 {
+			writes := require.Seeds(t, 4000)
+			for i := range writes {
 				apply(t, s, live(fmt.Sprint(rng.IntN(keys)), noise(length, byte(i)), uint64(i+1)))
 				if i%100 > 0 {
 					continue
@@ -130,7 +131,7 @@ func TestSpaceAmplification(t *testing.T) {
 				}
 			}
 			storetest.Check(t, s)
-			require.Success(t)(s.Flush(0, live("", nil, 5000).Head.Version))
+			require.Success(t)(s.Flush(0, live("", nil, uint64(writes)).Head.Version))
 			for range 5000 {
 				s.Capacity()
 			}

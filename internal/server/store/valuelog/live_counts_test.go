@@ -10,19 +10,20 @@ import (
 
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/server/store/storetest"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // The segments' live counters match the keydir, including after recovery.
 func TestSegmentLiveCounts(t *testing.T) {
 	fs, rng, version, compacted := vfs.NewMem(), rand.New(rand.NewPCG(1, 2)), uint64(0), false
-	for range 5 {
+	for range 1 + require.Seeds(t, 4) {
 		s, err := Open("volume", Options{FS: fs, Synchronous: true, SegmentSize: 16 << 10})
 		require.NoError(t, err)
 		checkCounts(t, s)
 		for range 2000 {
 			version++
-			w := replica.Write{Key: fmt.Append(nil, rng.IntN(200)), Value: make([]byte, rng.IntN(300))}
+			w := replica.Write{Key: fmt.Append(nil, rng.IntN(200)), Value: storetest.DrawValue(rng)}
 			w.Head = kv.Head{Version: kv.Version{Seq: version}, Kind: kv.Live, Length: uint32(len(w.Value))}
 			w.Head.Checksum = kv.Checksum(kv.Live, 0, w.Value)
 			require.Success(t)(s.Apply([]replica.Write{w}, make([]replica.Outcome, 1)))

@@ -17,6 +17,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/storetest"
+	"github.com/distributedstorage/ds/internal/test/draw"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/sim/crashfs"
 )
@@ -80,9 +81,24 @@ func TestCrashes(t *testing.T) {
 // TestPowerCutInside simulates a power loss before every file or directory change, including those of
 // checkpoints, compaction, and segment creation and recycling.
 func TestPowerCutInside(t *testing.T) {
-	for seed := range uint64(2) {
+	for seed := range require.Seeds(t, uint64(5)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { powerCutInside(t, seed) })
 	}
+}
+
+// poolBatches is the number of batches that fill more segments than the pool keeps.
+const poolBatches = 12
+
+// drawBatch returns writes to one, a few or all of the keys. The last kind empties several segments at once.
+func drawBatch(rng *rand.Rand, keys int, version uint64) (batch []replica.Write) {
+	for _, key := range rng.Perm(keys)[:min(keys, draw.Burst(rng, keys))] {
+		value := storetest.DrawValue(rng)
+		if rng.IntN(2) == 0 { // a value that no other write has
+			value = noise(rng.IntN(3000), byte(version))
+		}
+		batch = append(batch, live(fmt.Sprint("key ", key), value, version))
+	}
+	return batch
 }
 
 func powerCutInside(t *testing.T, seed uint64) {
@@ -100,20 +116,24 @@ func powerCutInside(t *testing.T, seed uint64) {
 	}
 	keep()
 	rng := rand.New(rand.NewPCG(seed, 3))
-	for i := range uint64(250) {
-		value := noise(rng.IntN(3000), byte(i))
-		key := fmt.Sprint("key ", rng.IntN(20+int(seed)*10))
-		apply(t, s, live(key, value, i+1), live(fmt.Sprint("small ", i%10), value[:len(value)/20], i+1))
+	var burst, keys int
+	for i := range uint64(100) {
+		if burst == 0 {
+			burst, keys = draw.Burst(rng, poolBatches), 1+rng.IntN(30)
+		}
+		batch := drawBatch(rng, keys, i+1)
+		apply(t, s, batch...)
 		keep()
 		switch {
-		case i%50 == 49:
-			require.Success(t)(s.Flush(0, kv.Version{Seq: i - 20}))
+		case i%25 == 24:
+			require.Success(t)(s.Flush(0, kv.Version{Seq: i - rng.Uint64N(10)}))
 			keep()
 		case i%7 == 6:
-			require.Success(t)(s.Remove(0, []byte(key)))
+			require.Success(t)(s.Remove(0, batch[0].Key))
 			keep()
 		}
-		if rng.IntN(5) == 0 {
+		burst--
+		if burst == 0 {
 			lsn, err := s.Sync()
 			require.NoError(t, err)
 			c.setSynced(lsn)
@@ -122,6 +142,9 @@ func powerCutInside(t *testing.T, seed uint64) {
 	keep()
 	c.arm(false)
 	require.NoError(t, s.Close())
+	if !require.IsFullScale(t) {
+		return
+	}
 	for _, of := range []string{"volume/heads.new", "volume/0000000001.log", "volume/0000000020.log"} {
 		if !slices.ContainsFunc(c.cuts, func(c cut) bool { return strings.HasSuffix(c.what, of) }) {
 			t.Errorf("%d cuts, and none before a change of %s: too few to prove anything", len(c.cuts), of)

@@ -4,7 +4,6 @@ package valuelog_test
 
 import (
 	"bytes"
-	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -18,12 +17,13 @@ import (
 
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
+	"github.com/distributedstorage/ds/internal/test/draw"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-var (
-	salvageKeys   = flag.Int("salvage.keys", 600, "keys in the volumes of the salvage tests")
-	salvageRounds = flag.Int("salvage.rounds", 20, "faults of each kind in the salvage tests")
+const (
+	salvageKeys   = 600 // in each volume
+	salvageRounds = 20  // faults of each kind
 )
 
 // churn overwrites and deletes keys, so that older segments hold outdated values.
@@ -40,11 +40,11 @@ func newChurn(t *testing.T) *churn {
 	c := &churn{t: t, fs: vfs.NewMem(), random: rand.New(rand.NewPCG(1, 2)), values: map[string]string{}}
 	c.store = open(t, c.fs)
 	t.Cleanup(func() { require.NoError(t, c.store.Close()) })
-	c.writeBatches(*salvageKeys)
+	c.writeBatches(salvageKeys)
 	return c
 }
 
-func (c *churn) pickKey() string { return fmt.Sprint("user:", c.random.IntN(*salvageKeys)) }
+func (c *churn) pickKey() string { return fmt.Sprint("user:", c.random.IntN(salvageKeys)) }
 
 func (c *churn) writeBatches(n int) {
 	for range n {
@@ -152,8 +152,8 @@ func (c *churn) requireExact(fault string, out outcome) {
 
 func TestSalvageLeavesHealthyVolume(t *testing.T) {
 	c := newChurn(t)
-	for range *salvageRounds {
-		c.writeBatches(17)
+	for range require.Seeds(t, salvageRounds) {
+		c.writeBatches(draw.Burst(c.random, 100)) // 100 batches fill the spare segments
 		files := readFileSet(t, c.fs, "volume")
 		out := c.salvage(files.mount(t), files)
 		c.requireExact("no fault", out)
@@ -171,7 +171,7 @@ func TestSalvageCorrectsFlippedBits(t *testing.T) {
 			return !strings.HasSuffix(name, kind) || strings.Trim(healthy[name], "\x00") == ""
 		})
 		salvaged := 0
-		for round := range *salvageRounds {
+		for round := range require.Seeds(t, salvageRounds) {
 			files, name := maps.Clone(healthy), names[c.random.IntN(len(names))]
 			b := []byte(files[name])
 			at := c.random.IntN(len(bytes.TrimRight(b, "\x00")))
@@ -186,7 +186,7 @@ func TestSalvageCorrectsFlippedBits(t *testing.T) {
 				salvaged++
 			}
 		}
-		if salvaged == 0 {
+		if salvaged == 0 && require.IsFullScale(t) {
 			t.Errorf("no flip in %s needed a salvage", kind)
 		}
 	}
@@ -217,7 +217,7 @@ func TestSalvageOfMissingBytes(t *testing.T) {
 
 func TestSalvageOfCopyUnderCompaction(t *testing.T) {
 	c := newChurn(t)
-	for round := range *salvageRounds {
+	for round := range require.Seeds(t, salvageRounds) {
 		before, files := maps.Clone(c.values), fileSet{}
 		names := slices.Sorted(maps.Keys(readFileSet(t, c.fs, "volume")))
 		for _, i := range c.random.Perm(len(names)) {

@@ -120,7 +120,8 @@ func (k *roomKeeper) planServer(s *peers.Server, neededPages float64) {
 
 	garbageMemory := float64(s.Space.Keys) - memory
 	expiredFillDisk := s.Space.Disk < 2*o.DiskReserve && records < float64(o.Records)
-	if garbageMemory > float64(s.Space.Memory)/3 || expiredFillDisk {
+	garbageFillsCheckpoints := o.DiskReserve > 0 && garbageMemory > max(float64(s.Space.Disk)/3, memory/16)
+	if garbageMemory > float64(s.Space.Memory)/3 || expiredFillDisk || garbageFillsCheckpoints {
 		k.plan.collectFor = max(k.plan.collectFor, s.Space.Keys/memoryPerRecord)
 	}
 
@@ -135,6 +136,9 @@ func (k *roomKeeper) planServer(s *peers.Server, neededPages float64) {
 			k.planEviction(s, excess, true)
 		}
 		spare := bounds.Room - bounds.Target
+		if garbageFillsCheckpoints { // writes wait for the collection of that garbage
+			spare += garbageMemory
+		}
 		if spare <= 0 { // rule 4
 			return
 		}

@@ -12,6 +12,9 @@ import (
 //
 // The floor follows the server's measured size, not the requests. Refused writes and overwrites therefore
 // permit no eviction.
+//
+// A server's checkpoints shrink the room too, and grow with its keys. So the floor is lower while the same bytes
+// belong to more keys than when it was set.
 const (
 	// DiskShare leaves room for garbage: the log of a nearly full disk is 1.2 times its live data.
 	DiskShare = 0.75
@@ -20,6 +23,8 @@ const (
 	shrunkShare = 7.0 / 8
 	// maxRecordShare limits the allowance for one record, as a share of the floor.
 	maxRecordShare = 1.0 / 64
+	// checkpointFiles is how many checkpoints a server keeps. Each takes at most about the memory of its keys.
+	checkpointFiles = 2
 )
 
 // DiskBounds is how much live data a cache keeps on a server's disk, in bytes.
@@ -28,6 +33,7 @@ type DiskBounds struct {
 	Target float64 // keys are evicted above it
 
 	floor      float64 // the most data that the server has held within DiskShare of its room
+	floorCost  float64 // the result of estimateDiskCost when floor was set
 	size       float64 // live data, as of the latest complete counts
 	partitions int     // that those counts cover
 }
@@ -47,18 +53,31 @@ func (c *Peers) updateDiskBounds(s *Server) {
 	part := c.computeDiskPart(s)
 	b.Room = max(0, float64(o.DiskRoom)-(1-part)*float64(s.Space.Disk))
 
+	cost := estimateDiskCost(o, live.Keys, b.size)
 	isNew := b.partitions == 0 // a new router cannot tell who has filled the disk
-	hasShrunk := b.size < shrunkShare*b.floor && !c.anyExceedsDiskTarget()
+	hasShrunk := b.size < shrunkShare*b.scaleFloor(cost) && !c.anyExceedsDiskTarget()
 	if isNew || hasShrunk || s.Counted < b.partitions {
-		b.floor = b.size
+		b.floor, b.floorCost = b.size, cost
 	}
 	b.partitions = s.Counted
-	b.floor = max(b.floor, min(b.size, DiskShare*b.Room))
+	if held := min(b.size, DiskShare*b.Room); held > b.scaleFloor(cost) {
+		b.floor, b.floorCost = held, cost
+	}
+	floor := b.scaleFloor(cost)
 
 	// The last victim may be larger than the excess.
-	oneRecord := min(b.size/float64(max(live.Keys, 1)), maxRecordShare*b.floor)
-	b.Target = max(DiskShare*b.Room, min(b.floor+oneRecord, part*computeTargetOfEmptyDisk(o)))
+	oneRecord := min(b.size/float64(max(live.Keys, 1)), maxRecordShare*floor)
+	b.Target = max(DiskShare*b.Room, min(floor+oneRecord, part*computeTargetOfEmptyDisk(o)))
 }
+
+// estimateDiskCost returns the bytes of log and checkpoints for each byte of live data, which has that many keys.
+func estimateDiskCost(o *wire.Occupancy, keys uint64, size float64) float64 {
+	keyMemory := float64(o.RecordMemory) / float64(max(o.Records, 1)) * float64(keys)
+	return 1 + checkpointFiles*keyMemory/max(size, 1)
+}
+
+// scaleFloor returns the floor for data of the given cost. The cost is an upper bound, so it never raises the floor.
+func (b *DiskBounds) scaleFloor(cost float64) float64 { return b.floor * min(1, b.floorCost/cost) }
 
 // anyExceedsDiskTarget reports whether a server is above its target. Eviction for it may shrink the others unevenly,
 // which must not lower their floors.

@@ -46,7 +46,9 @@ func (s *smallCache) enqueue(do *command.Command, key int, a command.Args) {
 func (s *smallCache) write(keys int, a command.Args) (refused int) {
 	s.t.Helper()
 	clear(s.answers)
-	a.Value = make([]byte, 973)
+	if a.Value == nil {
+		a.Value = make([]byte, 973)
+	}
 	for range keys {
 		s.enqueue(command.Set, s.written, a)
 		s.written++
@@ -95,6 +97,17 @@ func TestFullServerEvicts(t *testing.T) {
 		s.mustWrite(600, command.Args{})
 		s.expectKeys(140, 170)
 	})
+}
+
+// Smaller values mean more keys and tombstones, whose checkpoints take room from the log.
+func TestCacheEvictsForItsCheckpoints(t *testing.T) {
+	limits := serverdisk.Limits{Memory: 1 << 30, Disk: 1 << 20, OtherFiles: 1<<20 - 30_000, Checkpoints: true}
+	s := newSmallCache(t, placement.New(1, 0, 4), limits)
+	for _, length := range []int{973, 20, 100, 973, 100} {
+		for range 60 {
+			s.mustWrite(1+200/length, command.Args{Value: make([]byte, length)})
+		}
+	}
 }
 
 // The third of the keys that the small server does not hold stays, and no replica falls behind.

@@ -13,6 +13,7 @@ import (
 type Limits struct {
 	Memory, Disk int64
 	OtherFiles   int64  // bytes of Disk that other programs take
+	Checkpoints  bool   // each record, even a tombstone, takes as many bytes of the room as of memory
 	ID           uint64 // see wire.Occupancy.DiskID
 }
 
@@ -39,6 +40,10 @@ func (l Limits) measure(s replica.Store) replica.Capacity {
 				disk += int64(len(e.Key)) + int64(e.Head.Length) + entryBytes
 			}
 		}
+	}
+	if l.Checkpoints {
+		room = max(0, room-memory)
+		o.DiskRoom = uint64(room)
 	}
 	space := wire.Space{Keys: uint64(memory), Memory: uint64(max(0, l.Memory-memory)), Disk: uint64(max(0, room-disk))}
 	c := replica.Capacity{Space: space, Occupancy: o}

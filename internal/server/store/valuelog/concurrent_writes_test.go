@@ -12,9 +12,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/distributedstorage/ds/internal/server/replica"
-	"github.com/distributedstorage/ds/internal/server/store/storetest"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/sim/crashfs"
+	"github.com/distributedstorage/ds/internal/test/storetest"
 )
 
 // syncHookFS calls afterSync once a segment's data is on the disk, before the sync returns.

@@ -12,10 +12,10 @@ import (
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
-	"github.com/distributedstorage/ds/internal/server/store/storetest"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/sim/crashfs"
+	"github.com/distributedstorage/ds/internal/test/storetest"
 )
 
 // presence reports which of the records the store holds. A record that is neither intact nor absent fails

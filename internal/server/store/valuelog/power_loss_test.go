@@ -16,10 +16,10 @@ import (
 
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/server/replica"
-	"github.com/distributedstorage/ds/internal/server/store/storetest"
 	"github.com/distributedstorage/ds/internal/test/draw"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/sim/crashfs"
+	"github.com/distributedstorage/ds/internal/test/storetest"
 )
 
 // crashRecorder snapshots the state that a power loss would leave before each mutating file operation: the

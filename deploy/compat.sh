@@ -2,6 +2,7 @@
 # Checks the current code for compatibility with every release (`make compat`). See CONTRIBUTING.md.
 # deploy/compat.sh 0.2.0 checks one release, and deploy/compat.sh ends the oldest and the newest.
 # deploy/compat.sh build [RELEASE|COMMIT] only builds, by default the latest release, and prints the programs' directory.
+# deploy/compat.sh behavior [OLD [NEW]] runs applications on two builds, by default the latest release and the checkout.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -108,11 +109,26 @@ check_processes() {
 	DS_LAST_RELEASE=$old go test -vet=off -count=1 -run 'LastRelease|UpgradeAndBack' ./internal/test/integration
 }
 
+# compare_behavior fails if an application has a worse outcome on the build $2 than on $1. An empty $2 is the checkout.
+compare_behavior() {
+	local older newer=${TEST_BINARIES:-}
+	older=$(deploy/compat.sh build "$1")
+	[ -z "$2" ] || newer=$(deploy/compat.sh build "$2")
+	say "applications on $1 and on ${2:-the checkout}"
+	TEST_OLD_BINARIES=$older TEST_BINARIES=$newer \
+		go test -vet=off -count=1 -parallel 6 -timeout 30m -v -run '^TestBehavior$' ./internal/test/rediscompat |
+		grep --line-buffered -v '^ *=== '
+}
+
 mkdir -p "$cache"
 work=$(mktemp -d "$cache/work.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 if [ "${1:-}" = build ]; then
 	print_programs "${2:-${releases[-1]%:*}}"
+	exit
+fi
+if [ "${1:-}" = behavior ]; then
+	compare_behavior "${2:-${releases[-1]%:*}}" "${3:-}"
 	exit
 fi
 [ -x "$cache/apidiff" ] || GOBIN=$cache go install "$apidiff"

@@ -20,6 +20,9 @@
 // "go test -run CutNetwork" cuts workers off: direct ones, those of a follower, and those behind HAProxy. Their jobs must
 // return. DS_CUTS=10 adds ten cuts of the network of Sidekiq, Celery and RQ. Both need root.
 //
+// "deploy/compat.sh behavior [OLD [NEW]]" runs the same applications on two builds, through a disk stall, a clean exit
+// and a restart. No outcome may get worse: see TestBehavior. It needs root, and an OLD of 0.5.0 or later.
+//
 // "go test -v -run ClusterCost -cost" measures the leader's CPU time per command with and without
 // --cluster, which may add at most 20 %.
 //

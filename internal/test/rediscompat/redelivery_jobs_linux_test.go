@@ -30,7 +30,8 @@ var jobLibraries = map[string][]string{
 //
 // With the role as its argument, the library's program enqueues the jobs of each input line, and never
 // resends one. It prints "acknowledged" with the jobs that succeeded, and then a line with a dot. With the
-// argument "worker" it runs jobs, and prints "done" with each.
+// argument "worker" it runs jobs, and prints "done" with each. If JOB_LOCK names a file, a job first prints "started",
+// and does not end while another process has locked that file.
 type jobKind struct{ name, library, role string }
 
 var jobKinds = []jobKind{
@@ -46,6 +47,7 @@ type jobLedger struct {
 	acknowledged []int // ascending
 	runs         map[int]int
 	newest       int // the highest job that has run
+	starts       int // 0 without JOB_LOCK
 }
 
 // jobFleet is a producer for each kind of job, and a supervised worker for each library.
@@ -145,7 +147,7 @@ func (f *jobFleet) record(line string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	event, jobs, _ := strings.Cut(line, " ")
-	if event != "acknowledged" && event != "done" {
+	if event != "acknowledged" && event != "started" && event != "done" {
 		if event != "" { // stack traces are indented
 			f.log = append(f.log[max(0, len(f.log)-40):], time.Now().Format("15:04:05.000 ")+line)
 		}
@@ -155,10 +157,13 @@ func (f *jobFleet) record(line string) {
 		kind, digits, _ := strings.Cut(job, "-")
 		number, _ := strconv.Atoi(digits)
 		ledger := f.ledgers[kind]
-		if event == "done" {
+		switch event {
+		case "started":
+			ledger.starts++
+		case "done":
 			ledger.runs[number]++
 			ledger.newest = max(ledger.newest, number)
-		} else {
+		default:
 			ledger.acknowledged = append(ledger.acknowledged, number)
 		}
 	}

@@ -33,7 +33,7 @@ func startJobStore(t *testing.T, layout string, flags []string) *jobStore {
 	s := &jobStore{counters: map[int]int{}}
 	switch layout {
 	case "container":
-		s.startContainer(t, flags)
+		s.startContainer(t, buildBinaries(t), t.TempDir(), flags)
 	case "sentinel", "haproxy":
 		s.startGroup(t, flags)
 	default:
@@ -55,11 +55,11 @@ func startJobStore(t *testing.T, layout string, flags []string) *jobStore {
 }
 
 // startContainer starts the process of the one-container image, which is dsctl under the name redis-server.
-func (s *jobStore) startContainer(t *testing.T, flags []string) {
+func (s *jobStore) startContainer(t *testing.T, binaries testbed.Binaries, dir string, flags []string) {
 	at := testbed.FreePort()
-	p := &testbed.Program{Name: "container", Binary: filepath.Join(t.TempDir(), "redis-server"), Dir: t.TempDir(),
+	p := &testbed.Program{Name: "container", Binary: filepath.Join(t.TempDir(), "redis-server"), Dir: dir,
 		Args: append([]string{"--clients", at.String(), "--ops", testbed.FreePort().String()}, flags...)}
-	require.NoError(t, os.Symlink(buildBinaries(t).Dsctl, p.Binary))
+	require.NoError(t, os.Symlink(binaries.Dsctl, p.Binary))
 	require.NoError(t, p.Start())
 	t.Cleanup(p.Close)
 	s.routers, s.db, s.env = []*testbed.Program{p}, load.Client(at.String(), 0), "ADDRESS="+at.String()

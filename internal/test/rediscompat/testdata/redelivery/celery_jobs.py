@@ -2,9 +2,10 @@
 import os
 import socket
 import sys
-import time
 
 from celery import Celery
+
+from job_body import simulate_work
 
 app: Celery = Celery("jobs")
 app.conf.update(task_acks_late=True, worker_redirect_stdouts=False, task_publish_retry=False)
@@ -19,13 +20,14 @@ else:
 
 @app.task(name="record", ignore_result=True)
 def record(job: str) -> None:
-    time.sleep(float(os.environ["JOB_SECONDS"]))
+    simulate_work(job)
     os.write(1, f"done {job}\n".encode())
 
 
 if sys.argv[1] == "worker":
-    app.worker_main(["--quiet", "worker", "--pool=solo", "--without-mingle", "--without-gossip", "--without-heartbeat",
-                     "--loglevel=ERROR"])
+    pool = os.environ.get("CELERY_POOL", "solo")  # solo is the cheapest, but its warm shutdown aborts a task
+    app.worker_main(["--quiet", "worker", f"--pool={pool}", "--concurrency=1", "--without-mingle", "--without-gossip",
+                     "--without-heartbeat", "--loglevel=ERROR"])
 else:
     for line in sys.stdin:
         try:

@@ -26,7 +26,10 @@ end
 class Record
   include Sidekiq::Worker
   def perform(job)
+    lock = ENV['JOB_LOCK']
+    $stdout.write("started #{job}\n") if lock
     sleep ENV['JOB_SECONDS'].to_f
+    File.open(lock) { |file| file.flock(File::LOCK_SH) } if lock
     $stdout.write("done #{job}\n")
   end
 end

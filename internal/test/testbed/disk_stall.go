@@ -62,8 +62,14 @@ func delayCalls(ctx context.Context, pid int, calls string, delay time.Duration,
 	}
 	tracer := fmt.Sprintf("TracerPid:\t%d\n", strace.Process.Pid)
 	err := Until(ctx, WaitTimeout, "strace attaches", func(context.Context) (bool, string) {
-		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-		return strings.Contains(string(status), tracer), "not traced"
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
+		for _, thread := range threads {
+			status, _ := os.ReadFile(thread)
+			if !strings.Contains(string(status), tracer) {
+				return false, thread + " is not traced"
+			}
+		}
+		return len(threads) > 0, "the process has ended"
 	})
 	if err != nil {
 		release()

@@ -117,7 +117,7 @@ redis-suite: # Runs Redis' own tests, from Debian's source package, against the 
 		DS_REDIS_SOURCE=$$source $(NOSYNC) go test -count=1 -parallel 6 -timeout 10m -v -run RedisSuite ./internal/test/rediscompat
 
 compat: # Checks compatibility with every release: volumes, archives, backups, link protocol, Go packages, names, behavior
-	@$(NOSYNC) deploy/compat.sh
+	@TEST_FULL=1 $(NOSYNC) deploy/compat.sh
 	@$(NOSYNC) deploy/compat.sh behavior
 	$(NOSYNC) go test -vet=off -count=1 -run 'VolumesOfAllFormats|SampleOf' ./embed/stories ./internal/test/integration
 

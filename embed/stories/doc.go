@@ -4,7 +4,7 @@
 // Some tests send random commands to the store and to a redis-server, whose replies must be equal. These
 // run a million commands each: on streams, on other collections, and of SORT, HyperLogLog and geo.
 //
-//	go test ./embed/stories -run StreamsAnswer -stream-programs 1000
-//	go test ./embed/stories -run CollectionsAnswer -collection-programs 3000
-//	go test ./embed/stories -run AsRedisDoes -search-programs 2500
+//	TEST_SCALE=112 go test ./embed/stories -run StreamsAnswer
+//	TEST_SCALE=230 go test ./embed/stories -run CollectionsAnswer
+//	TEST_SCALE=200 go test ./embed/stories -run SearchesAnswer
 package stories

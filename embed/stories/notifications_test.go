@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // The store and a real redis-server send the same pub/sub messages, invalidations and keyspace events.
@@ -13,5 +14,5 @@ func TestNotificationsMatchRedis(t *testing.T) {
 	t.Parallel()
 	c := start(t)
 	difftest.RunPushes(t, c.Router().ClientsAddr())
-	difftest.RunEvents(t, c.Router().ClientsAddr(), 8, 300)
+	difftest.RunEvents(t, c.Router().ClientsAddr(), require.Seeds(t, 8), 300)
 }

@@ -1,7 +1,6 @@
 package stories
 
 import (
-	"flag"
 	"math"
 	"path/filepath"
 	"strings"
@@ -20,15 +19,13 @@ import (
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-var stringPrograms = flag.Int("string-programs", 7, "random programs of string commands to compare with redis-server")
-
 // Strings of up to a few megabytes give the same replies and notifications as in Redis.
 //
 //test:large
 func TestLongStringsAnswerAsRedisDoes(t *testing.T) {
 	t.Parallel()
 	c := embedtest.New(t, embed.RouterConfig{Durability: embed.DurabilityNone, MaxValue: 16 << 20})
-	difftest.RunStrings(t, c.Addr(), *stringPrograms, 400, math.MaxInt)
+	difftest.RunStrings(t, c.Addr(), require.Seeds(t, 7), 400, math.MaxInt)
 	c.AwaitConverged()
 }
 
@@ -42,9 +39,9 @@ func TestPagedStringsAnswerAsRedisDoes(t *testing.T) {
 		c.Trees.FlatBytes, c.Trees.PageBytes, c.Trees.SmallBytes = 1, 128, 0
 		c.Trees.CheckpointBytes, c.Trees.CacheBytes = 200, 4<<10
 	})
-	difftest.Run(t, addr, *programs, 300)
-	difftest.RunEvents(t, addr, 4, 300)
-	difftest.RunStrings(t, addr, *stringPrograms, 400, 3000)
+	difftest.Run(t, addr, require.Seeds(t, 8), 300)
+	difftest.RunEvents(t, addr, require.Seeds(t, 4), 300)
+	difftest.RunStrings(t, addr, require.Seeds(t, 7), 400, 3000)
 }
 
 // startTunedStore starts a router with settings that package embed does not offer, and one server. It returns

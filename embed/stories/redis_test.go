@@ -1,15 +1,13 @@
 package stories
 
 import (
-	"flag"
 	"testing"
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
-
-var programs = flag.Int("programs", 8, "random programs of 300 commands to compare with redis-server")
 
 // The store and a real redis-server give identical replies to the same generated programs.
 //
@@ -17,7 +15,7 @@ var programs = flag.Int("programs", 8, "random programs of 300 commands to compa
 func TestAnswersAsRedisDoes(t *testing.T) {
 	t.Parallel()
 	c := start(t)
-	difftest.Run(t, c.Router().ClientsAddr(), *programs, 300)
+	difftest.Run(t, c.Router().ClientsAddr(), require.Seeds(t, 8), 300)
 	difftest.RunRaw(t, c.Router().ClientsAddr())
 	difftest.RunScripts(t, c.Router().ClientsAddr())
 	c.AwaitConverged()
@@ -28,21 +26,18 @@ func TestAnswersAsRedisDoesWithAServerAway(t *testing.T) {
 	t.Parallel()
 	c := start(t)
 	c.StopServer(1)
-	difftest.Run(t, c.Router().ClientsAddr(), 6, 300)
+	difftest.Run(t, c.Router().ClientsAddr(), require.Seeds(t, 6), 300)
 	c.StartServer(1)
 	c.AwaitInSync()
 	c.AwaitConverged()
 }
 
-var collectionPrograms = flag.Int("collection-programs", 13, "random programs of collection commands to compare with redis-server")
-
 // The same holds for lists, hashes, sets and sorted sets, from three members to tens of thousands.
-// -collection-programs 3000 runs a million commands.
 //
 //test:large
 func TestCollectionsAnswerAsRedisDoes(t *testing.T) {
 	t.Parallel()
 	c := embedtest.New(t, embed.RouterConfig{Durability: embed.DurabilityNone})
-	t.Log(difftest.RunCollections(t, c.Router().ClientsAddr(), *collectionPrograms, 500), "commands")
+	t.Log(difftest.RunCollections(t, c.Router().ClientsAddr(), require.Seeds(t, 13), 500), "commands")
 	c.AwaitConverged()
 }

@@ -14,18 +14,16 @@ import (
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-var searchPrograms = flag.Int("search-programs", 13, "random programs of SORT, HyperLogLog and geospatial commands to compare with redis-server")
-
 // SORT, HyperLogLog and the geospatial commands reply as in Redis.
-// -search-programs 2500 runs a million commands.
 //
 //test:large
 func TestSearchesAnswerAsRedisDoes(t *testing.T) {
 	t.Parallel()
 	c := embedtest.New(t, embed.RouterConfig{Durability: embed.DurabilityNone})
-	t.Log(difftest.RunSearches(t, c.Router().ClientsAddr(), *searchPrograms, 500), "commands")
+	t.Log(difftest.RunSearches(t, c.Router().ClientsAddr(), require.Seeds(t, 13), 500), "commands")
 	c.AwaitConverged()
 }
 

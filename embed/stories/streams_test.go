@@ -2,7 +2,6 @@ package stories
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,15 +15,13 @@ import (
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-var streamPrograms = flag.Int("stream-programs", 9, "random programs of 1,000 stream commands to compare with redis-server")
-
 // The store and a real redis-server give the same replies and notifications for streams.
 //
 //test:large
 func TestStreamsAnswerAsRedisDoes(t *testing.T) {
 	t.Parallel()
 	c := embedtest.New(t, embed.RouterConfig{Durability: embed.DurabilityNone})
-	t.Log(difftest.RunStreams(t, c.Router().ClientsAddr(), *streamPrograms, 1000), "commands")
+	t.Log(difftest.RunStreams(t, c.Router().ClientsAddr(), require.Seeds(t, 9), 1000), "commands")
 	c.AwaitConverged()
 }
 

@@ -87,8 +87,8 @@ func (s *pagedKeyspace) moveFilter(key string, rng *rand.Rand) {
 
 // A filter in tiny pages, which are often missing, has the replies and the bits of a flat one.
 func TestFiltersEqualModel(t *testing.T) {
-	for seed := range uint64(6) {
-		rng, cfg := rand.New(rand.NewPCG(seed, 0)), tinyPieces([]int{64, 256}[seed/3])
+	for seed := range require.Seeds(t, uint64(6)) {
+		rng, cfg := rand.New(rand.NewPCG(seed, 0)), tinyPieces([]int{64, 256}[seed/3%2])
 		cfg.Work, cfg.CacheBytes = []int{1000, 1 << 16}[seed%2], []int{2000, 20_000, 1 << 20}[seed%3]
 		s := newPagedKeyspace(t, cfg)
 		var m *modelFilter

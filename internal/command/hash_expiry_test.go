@@ -1,7 +1,6 @@
 package command
 
 import (
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -298,12 +297,10 @@ func (s *pagedKeyspace) purge(key string) {
 	}
 }
 
-var fieldSeeds = flag.Uint64("field-seeds", 6, "seeds of TestFieldExpiryAgainstModel, with 1,500 commands each")
-
 // Redis 7.0 has no field expiry, so a model takes its place. Every third seed has tiny pages.
 func TestFieldExpiryAgainstModel(t *testing.T) {
 	tiny := tree.Config{PageBytes: 64, BufferBytes: 64, CheckpointBytes: 200, CheckpointChanges: 8, MaxRecordBytes: 2000, MaxDirtyNodes: 60, Work: 1 << 14, CacheBytes: 20_000}
-	for seed := range *fieldSeeds {
+	for seed := range require.Seeds(t, uint64(6)) {
 		rng, fields := rand.New(rand.NewPCG(seed, 39)), []int{4, 900}[seed%2]
 		s := newPagedKeyspace(t, []tree.Config{inMemory, tiny, tree.DefaultConfig()}[seed%3])
 		m := fieldModel{keys: map[string]*modelHash{}, now: 100}

@@ -211,7 +211,7 @@ func applyEdit(root *modelValue, matches []*modelValue, edit func(*modelValue)) 
 // are often missing.
 func TestJSONEditsEqualModel(t *testing.T) {
 	paged, lacked, longer := 0, 0, 0
-	for seed := range uint64(60) {
+	for seed := range require.Seeds(t, uint64(60)) {
 		g, cfg := jsonGenerator{rand.New(rand.NewPCG(seed, 0))}, tinyDocuments
 		cfg.PageBytes, cfg.Work = []int{32, 64, 256}[seed%3], []int{2000, 1 << 16}[seed%2]
 		if seed%5 == 0 {
@@ -257,7 +257,7 @@ func TestJSONEditsEqualModel(t *testing.T) {
 		}
 		lacked, longer = lacked+s.lacked, longer+s.longer
 	}
-	if paged < 500 || lacked == 0 || longer == 0 {
+	if require.IsFullScale(t) && (paged < 500 || lacked == 0 || longer == 0) {
 		t.Errorf("%d edits left a paged document, %d runs lacked pages, and %d were long", paged, lacked, longer)
 	}
 }

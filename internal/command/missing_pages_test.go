@@ -13,6 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // pagedKeyspace runs commands as the core does: again while pages are missing, and as a long run after an
@@ -254,7 +255,7 @@ func TestMissingPagesDoNotChangeResults(t *testing.T) {
 		return !c.OnCollection() || c.Group == "stream" || c.Group == "json" || c.Group == "bloom"
 	})
 	fillers := slices.DeleteFunc(slices.Clone(commands), func(c *Command) bool { return !slices.Contains([]string{"hset", "sadd", "rpush", "zadd"}, c.Name) })
-	for seed := range uint64(6) {
+	for seed := range require.Seeds(t, uint64(6)) {
 		f := syntaxFuzzer{Rand: rand.New(rand.NewPCG(seed, 0))}
 		cfg := tree.Config{
 			PageBytes: 64, BufferBytes: 64, CheckpointBytes: 200, CheckpointChanges: 8, MaxRecordBytes: 2000, MaxDirtyNodes: 60,

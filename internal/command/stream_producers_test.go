@@ -11,6 +11,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/rdb"
 	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // describeProducers returns the values of the fields that XINFO STREAM has for producers.
@@ -210,7 +211,7 @@ func TestProducersModel(t *testing.T) {
 		PageBytes: 128, BufferBytes: 128, CheckpointBytes: 400, CheckpointChanges: 16, MaxRecordBytes: 4000, MaxDirtyNodes: 60,
 		Work: 1 << 16, CacheBytes: 20_000,
 	}
-	for seed := range uint64(4) {
+	for seed := range require.Seeds(t, uint64(4)) {
 		s, rng := newPagedKeyspace(t, cfg), rand.New(rand.NewPCG(seed, 0))
 		m := producerModel{retention: rdb.DefaultRetention, pairs: map[string][]modelPair{}}
 		s.now, s.maxValue = 1, 1<<20

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // newReferencedStream returns the entries 1 to 8. 1 to 6 are pending in group g, and 1 to 4 in group h.
@@ -85,7 +86,7 @@ func TestTrimmingWithReferences(t *testing.T) {
 func TestTrimmingEqualsDeletingEachEntry(t *testing.T) {
 	cfg := tree.Config{PageBytes: 256, BufferBytes: 64, CheckpointBytes: 200, CheckpointChanges: 8, MaxRecordBytes: 2000, MaxDirtyNodes: 60, Work: 5000, CacheBytes: 1 << 20}
 	const entries = 5 * pendingBatch
-	for seed := range uint64(6) {
+	for seed := range require.Seeds(t, uint64(6)) {
 		rng, policy := rand.New(rand.NewPCG(seed, 0)), []string{"acked", "delref"}[seed%2]
 		paged, reference := newPagedKeyspace(t, cfg), newPagedKeyspace(t, inMemory)
 		both := func(format string, args ...any) {
@@ -97,7 +98,7 @@ func TestTrimmingEqualsDeletingEachEntry(t *testing.T) {
 		for i := range entries {
 			both("xadd s %d f v", i+1)
 		}
-		groups := []int{1, 3, 40}[seed/2]
+		groups := []int{1, 3, 40}[seed/2%3]
 		for g := range groups {
 			both("xgroup create s %d %d", g, entries-rng.IntN(20))
 			both("xclaim s %d c 0 %s force justid", g, someIDs(entries/2/groups))

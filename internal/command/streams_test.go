@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // Redis 7.0, with which package difftest compares, does these differently.
@@ -170,10 +171,10 @@ func TestMissingPagesDoNotChangeStreams(t *testing.T) {
 		"ds xload t 6 pending G I C 0 1 4 owned G C I", "xdelex s P ids 2 I I", "xackdel s G P ids 3 I I I", "xadd s P maxlen 50 1-* f v",
 		"xreadgroup group G C count N claim 0 streams s >", "xnack s G silent ids 2 I I force", "xidmprecord s C N I",
 		"xadd u idmp C N * f v", "xadd u idmp N N * f v", "xadd u idmpauto C maxlen 5 * f N", "xcfgset s idmp-maxsize N", "xinfo stream u")
-	for seed := range uint64(3) {
+	for seed := range require.Seeds(t, uint64(3)) {
 		cfg := tree.Config{
 			PageBytes: 64, BufferBytes: 64, CheckpointBytes: 200, CheckpointChanges: 8, MaxRecordBytes: 2000, MaxDirtyNodes: 60,
-			Work: []int{1000, 1 << 16}[seed%2], CacheBytes: []int{2000, 20_000, 1 << 20}[seed],
+			Work: []int{1000, 1 << 16}[seed%2], CacheBytes: []int{2000, 20_000, 1 << 20}[seed%3],
 		}
 		rng, added := rand.New(rand.NewPCG(seed, 0)), 0
 		paged, reference := newPagedKeyspace(t, cfg), newPagedKeyspace(t, inMemory)

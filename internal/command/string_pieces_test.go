@@ -66,7 +66,7 @@ func drawStringCommand(f *syntaxFuzzer) []string {
 // Every command gives the same replies and events for a flat string as for a paged one, whose pages are often
 // missing, and whose pieces were written with different sizes.
 func TestPagedStringsEqualFlatOnes(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range require.Seeds(t, uint64(6)) {
 		f := syntaxFuzzer{Rand: rand.New(rand.NewPCG(seed, 0))}
 		paged, flat := newPagedKeyspace(t, tinyPieces(64)), newPagedKeyspace(t, inMemory)
 		paged.do("rpush", "list", "a", "b", "c", "a")

@@ -44,7 +44,7 @@ func TestReaderOutlastsAnOutage(t *testing.T) {
 // Whatever the order of reads, additions and responses, each entry is delivered once, and no consumer stays
 // blocked while one of its streams has an entry for it.
 func TestNoWakeupOfAReaderIsLost(t *testing.T) {
-	for seed := range uint64(150) {
+	for seed := range require.Seeds(t, uint64(150)) {
 		q, rng := newQueueRig(t), rand.New(rand.NewPCG(seed, 0))
 		q.run("0 xgroup create s g $ mkstream", "0 xgroup create t g $ mkstream")
 		q.replies = nil

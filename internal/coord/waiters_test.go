@@ -10,6 +10,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/test/casefile"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // TestWaiters runs rounds/testdata/waiters. A case is a sequence of steps, and its result lists the replies
@@ -83,7 +84,7 @@ func TestThousandIdleWaiters(t *testing.T) {
 // for a list that has one.
 func TestWaitersAccountForEveryElement(t *testing.T) {
 	element := regexp.MustCompile(`e\d+`)
-	for seed := range uint64(40) {
+	for seed := range require.Seeds(t, uint64(40)) {
 		q, random := newQueueRig(t), rand.New(rand.NewPCG(seed, 0))
 		pending, seen, pushed := map[byte]string{}, map[string]int{}, 0
 		collect := func() {

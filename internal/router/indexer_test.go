@@ -198,7 +198,7 @@ func TestStopGivesTheIndexerALimitedTime(t *testing.T) {
 // Whatever happens, there is at most one process, and every command ends in time. Once the faults have ended, a
 // process runs exactly if the store has an index.
 func TestIndexerModel(t *testing.T) {
-	for seed := range uint64(100) {
+	for seed := range require.Seeds(t, uint64(100)) {
 		synctest.Test(t, func(t *testing.T) {
 			defer func() {
 				if t.Failed() {

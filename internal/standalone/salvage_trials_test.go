@@ -20,13 +20,9 @@ import (
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-var (
-	flipTrials = flag.Int("flips", 1, "flipped bits for each kind of file")
-	tarTrials  = flag.Int("tars", 2, "copies of a running volume")
-	tarChurn   = flag.Int("tar-churn", 16<<10, "bytes overwritten for each MiB that tar reads; 524288 keeps compaction running")
-)
+var tarChurn = flag.Int("tar-churn", 16<<10, "bytes overwritten for each MiB that tar reads; 524288 keeps compaction running")
 
-// go test ./internal/standalone -run TestFlippedBit -flips 200 -timeout 1h
+// TEST_SCALE=200 go test ./internal/standalone -run TestFlippedBit -timeout 1h
 func TestFlippedBit(t *testing.T) {
 	plain := newSampleVolume(t)
 	checkpointed := plain.clone(t)
@@ -34,7 +30,7 @@ func TestFlippedBit(t *testing.T) {
 	kinds := []string{
 		"server-0/*.log", "server-0/heads", "router/*.log", "router/*.sst", "router/MANIFEST-*", "router/OPTIONS-*", "*/format", "secret",
 	}
-	for trial := range *flipTrials {
+	for trial := range require.Seeds(t, 1) {
 		for n, kind := range kinds {
 			t.Run(fmt.Sprint(strings.NewReplacer("/", "_", "*", "").Replace(kind), ",", trial), func(t *testing.T) {
 				t.Parallel()
@@ -135,7 +131,7 @@ func (s sampleSession) copyWithTar(to string, names []string, random *rand.Rand)
 	require.NoError(s, extract.Wait())
 }
 
-// go test ./internal/standalone -run TestTarOfRunningVolume -tars 20 -tar-churn 524288
+// TEST_SCALE=10 go test ./internal/standalone -run TestTarOfRunningVolume -tar-churn 524288
 func TestTarOfRunningVolume(t *testing.T) {
 	require.SkipInQuickRun(t, "starts tar")
 	random, names := rand.New(rand.NewPCG(1, 1)), []string{"router", "secret", "dump.rdb", "server-0"}
@@ -146,7 +142,7 @@ func TestTarOfRunningVolume(t *testing.T) {
 		}
 		s.call(words...)
 		s.writeDump()
-		for trial := range *tarTrials {
+		for trial := range require.Seeds(t, 2) {
 			slices.Reverse(names)
 			t.Run(fmt.Sprint(names[0], " first,", trial), func(t *testing.T) {
 				copied, source := sampleVolume{t, t.TempDir()}, s

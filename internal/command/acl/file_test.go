@@ -37,7 +37,7 @@ func randomRule(r *rand.Rand) string {
 // After any sequence of ACL SETUSER, the saved users load again with the same permissions.
 func TestSaveAndLoadAreInverse(t *testing.T) {
 	accepted := 0
-	for seed := range uint64(300) {
+	for seed := range require.Seeds(t, uint64(300)) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		us, name := New(""), "u"
 		us.AllChannels = r.IntN(2) == 0

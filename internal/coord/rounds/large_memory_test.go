@@ -119,7 +119,7 @@ func TestLargeMemoryModel(t *testing.T) {
 		by      step.ConnID
 	}
 	sizes := []int64{40_000, testLimit / step.ModestShare, testLimit / 32, testLimit / 4, 2 * testLimit}
-	for seed := range uint64(100) {
+	for seed := range require.Seeds(t, uint64(100)) {
 		rng, r := rand.New(rand.NewPCG(seed, 0)), newMemoryRig()
 		var replies []int64
 		passed := map[overtaking]int64{} // bytes, since the claim has been its client's first in its class

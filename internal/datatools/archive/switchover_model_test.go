@@ -1,7 +1,6 @@
 package archive
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -14,9 +13,8 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/changes"
 	"github.com/distributedstorage/ds/internal/ops/health"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
-
-var modelSeeds = flag.Int("seeds", 400, "number of histories of the switchover model")
 
 const modelLocation = "s3://model"
 
@@ -424,11 +422,11 @@ func (w *world) checkRecovery() {
 	}
 }
 
-// Run more histories with -seeds. Those with an even seed have neither --force nor --discard.
+// Histories with an even seed have neither --force nor --discard.
 func TestSwitchoverModel(t *testing.T) {
 	t.Parallel()
-	seen := map[string]int{}
-	for seed := range *modelSeeds {
+	seeds, seen := require.Seeds(t, 400), map[string]int{}
+	for seed := range seeds {
 		w := newWorld(t, seed, seen)
 		calm := 5 + w.rng.IntN(40)
 		for range 3000 {
@@ -442,7 +440,7 @@ func TestSwitchoverModel(t *testing.T) {
 		"a former owner is fenced", "a handover by demote on a demoted store", "a handover by promote on a demoted store",
 		"a handover by promote on a standby store", "a handover by promote --force on a standby store",
 	} {
-		if seen[event] < *modelSeeds/10 {
+		if require.IsFullScale(t) && seen[event] < seeds/10 {
 			t.Errorf("%q happened only %d times", event, seen[event])
 		}
 	}

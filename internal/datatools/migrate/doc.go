@@ -78,7 +78,7 @@
 // # Longer tests
 //
 // The tests copy from a live redis-server under random writes and faults, and from a Redis Cluster 20 ms
-// away. The flags -jobs, -seeds and -keys enlarge them.
+// away. TEST_SCALE and the flags -jobs and -keys enlarge them.
 //
 // # Verification
 //

@@ -1,7 +1,6 @@
 package migrate_test
 
 import (
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -18,17 +17,15 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
-var seeds = flag.Int("seeds", 3, "the number of histories in each test against a model")
-
 // TestAgainstModel copies a redis-server under random writes, expiries, restarts, swaps, latency and broken
 // connections, while other clients write to the store. The model: a key that a client has written in the
 // store ends as that client left it, and every other key ends as it is in the source. Every third
 // history follows the replication stream.
 //
-//	go test ./internal/datatools/migrate -run AgainstModel -seeds 50
+//	TEST_SCALE=20 go test ./internal/datatools/migrate -run AgainstModel
 func TestAgainstModel(t *testing.T) {
 	t.Parallel()
-	for seed := range *seeds {
+	for seed := range require.Seeds(t, 3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			runHistory(t, seed)
@@ -199,7 +196,7 @@ func (h *history) writeStore() {
 // copy without problems has exactly the keys of the server that clients write to.
 func TestSuccessAgainstModel(t *testing.T) {
 	t.Parallel()
-	for seed := range *seeds {
+	for seed := range require.Seeds(t, 3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			runFailoverHistory(t, seed)

@@ -74,7 +74,7 @@ func (m *model) removeClient(id step.ConnID) {
 // Several clients share a few keys and channels. So each removal meets its entry at any position among
 // others.
 func TestBrokerAgreesWithModel(t *testing.T) {
-	for seed := range uint64(100) {
+	for seed := range require.Seeds(t, uint64(100)) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		r := newRig(0)
 		m := &model{

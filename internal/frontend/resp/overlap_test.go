@@ -9,6 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/frontend/pubsub"
 	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 const (
@@ -89,7 +90,7 @@ func TestOverlapChangesNoReply(t *testing.T) {
 		`EVAL "redis.call('select', 1) return redis.call('incr', 'a')" 0`,
 		"ACL SETUSER app on nopass ~a +@all", "AUTH app any", "AUTH default any",
 	}
-	for seed := range int64(100) {
+	for seed := range require.Seeds(t, int64(100)) {
 		rng := rand.New(rand.NewSource(seed))
 		single, pipelined := newRig(nil), newRig(nil)
 		pipelined.hold, pipelined.shuffle = true, rng

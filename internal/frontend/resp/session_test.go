@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/test/require"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv/fault"
@@ -60,7 +61,7 @@ func randomCommands(rng *rand.Rand, n int) [][]byte {
 
 func TestRepliesDoNotDependOnChunkingOrTiming(t *testing.T) {
 	small := func(l *Limits) { l.MaxKey, l.MaxValue, l.MaxPending, l.ValueWindow, l.MaxOut = 100, 600, 5, 2000, 1000 }
-	for seed := range int64(60) {
+	for seed := range require.Seeds(t, int64(60)) {
 		rng := rand.New(rand.NewSource(seed))
 		list := randomCommands(rng, 120)
 		plain := newRig(small)
@@ -348,7 +349,7 @@ func TestLongValueInATransactionIsBufferedOnce(t *testing.T) {
 func TestQueuedValuesSurviveLaterInput(t *testing.T) {
 	rng := rand.New(rand.NewSource(1))
 	lengths := []int{1, maxIdleBuffer - 100, maxIdleBuffer + 100, maxConsumedBytes - 100, maxConsumedBytes, 3 << 19}
-	for trial := range 30 {
+	for trial := range require.Seeds(t, 30) {
 		r := newRig(nil)
 		input := encodeCommand("MULTI")
 		var values []string

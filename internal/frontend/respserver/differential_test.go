@@ -1,26 +1,24 @@
 package respserver
 
 import (
-	"flag"
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-var programs = flag.Int("programs", 60, "random programs of 400 commands to compare with redis-server")
-
-// TestDifferential compares the replies with redis-server's, using a map as the store. -programs 2500 runs
+// TestDifferential compares the replies with redis-server's, using a map as the store. TEST_SCALE=42 runs
 // a million commands.
 //
 //test:large
 func TestDifferential(t *testing.T) {
 	s, _ := startPort(t, nil)
-	difftest.Run(t, s.Addr().String(), *programs, 400)
+	difftest.Run(t, s.Addr().String(), require.Seeds(t, 60), 400)
 }
 
 func TestDifferentialTalks(t *testing.T) {
 	s, _ := startPort(t, nil)
-	difftest.RunRandomPushes(t, s.Addr().String(), max(5, *programs/10), 100)
+	difftest.RunRandomPushes(t, s.Addr().String(), require.Seeds(t, 6), 100)
 }
 
 func TestDifferentialRaw(t *testing.T) {
@@ -36,7 +34,7 @@ func TestDifferentialScripts(t *testing.T) {
 
 func TestDifferentialLua(t *testing.T) {
 	s, _ := startPort(t, nil)
-	difftest.RunLua(t, s.Addr().String(), 50**programs)
+	difftest.RunLua(t, s.Addr().String(), require.Seeds(t, 3000))
 }
 
 func TestDifferentialCommandInfo(t *testing.T) {

@@ -25,10 +25,7 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
-var (
-	modelSeeds = flag.Int("seeds", 300, "number of seeds of TestConnectionModel")
-	firstSeed  = flag.Int("first", 1, "its first seed")
-)
+var firstSeed = flag.Int("first", 1, "first seed of TestConnectionModel")
 
 // The rare states, each of which some seed must reach.
 const (
@@ -54,15 +51,15 @@ var rareStates = []string{
 // finds a lost wake-up without a timeout. Some seeds have an upload that takes the request budget for as long as
 // possible, and check the reserve: see model_reserve_test.go.
 //
-//	go test ./internal/frontend/respserver -run ConnectionModel -seeds 20000 -first 1000000
+//	TEST_SCALE=60 go test ./internal/frontend/respserver -run ConnectionModel -first 1000000
 func TestConnectionModel(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // a new goroutine waits until its parent parks
 	dir := t.TempDir()
 	require.Success(t)(certs.Generate(dir, []string{"127.0.0.1"}))
 	pair, err := tls.LoadX509KeyPair(filepath.Join(dir, certs.CertFile), filepath.Join(dir, certs.KeyFile))
 	require.NoError(t, err)
-	reached := map[string]int{}
-	for seed := *firstSeed; seed < *firstSeed+*modelSeeds && !t.Failed(); seed++ {
+	seeds, reached := require.Seeds(t, 300), map[string]int{}
+	for seed := *firstSeed; seed < *firstSeed+seeds && !t.Failed(); seed++ {
 		synctest.Test(t, func(t *testing.T) {
 			m := newModel(t, seed, reached)
 			defer m.stop()
@@ -73,7 +70,7 @@ func TestConnectionModel(t *testing.T) {
 		})
 	}
 	for _, state := range rareStates {
-		if reached[state] == 0 && *modelSeeds >= 100 && !t.Failed() {
+		if reached[state] == 0 && require.IsFullScale(t) && !t.Failed() {
 			t.Errorf("no seed has reached this state: %s", state)
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // store is one key, its pages, and a router's memory of them. It is also the Host of long runs.
@@ -170,7 +172,7 @@ func changeBoth(rng *rand.Rand, c *Collection, t int, model []Item, keyed, grows
 // Runs are aborted, writes fail, checkpoints are late or fail, routers restart, and the cache is small. The
 // items always equal those of the model. Without faults, no page is left over.
 func TestCollectionMatchesModel(t *testing.T) {
-	for seed := range uint64(24) {
+	for seed := range require.Seeds(t, uint64(24)) {
 		s := &store{T: t, rng: rand.New(rand.NewPCG(seed, 1)), pages: map[ID][]byte{}}
 		s.restart()
 		keyed, faults := seed&1 == 0, seed&2 == 0

@@ -137,7 +137,7 @@ func TestStandbyStatus(t *testing.T) {
 // Whatever the primary's clock shows, the lag covers the time since the last batch, and the alarm comes within
 // a minute of it. With equal clocks, the lag is exact.
 func TestStandbyThatStopsAdvancingIsLate(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range require.Seeds(t, uint64(300)) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		lead := []int64{0, 3000, -30_000, 3600_000}[random.IntN(4)]
 		s := newSite(status.AtPoint, archiveEpoch+lead)

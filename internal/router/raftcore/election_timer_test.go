@@ -79,7 +79,7 @@ func (w *world) hiccup(lead, paused, stalled int) {
 }
 
 func TestHiccupCausesNoElection(t *testing.T) {
-	for seed := range defaultFailoverTicks {
+	for seed := range require.Seeds(t, defaultFailoverTicks) {
 		w, lead, a, b := newPatientGroup(t, seed, defaultFailoverTicks)
 		for paused := range 1 << Members {
 			w.hiccup(lead, paused, seed%(1<<Members))
@@ -93,7 +93,7 @@ func TestHiccupCausesNoElection(t *testing.T) {
 // All members tick at the same moment here, so about a fifth of the seeds have a split vote.
 func TestSilentLeaderIsReplacedInTime(t *testing.T) {
 	for _, failover := range []int{electionTicks, 11, defaultFailoverTicks, 600} {
-		for seed := range 1 + 2000/failover {
+		for seed := range require.Seeds(t, 1+2000/failover) {
 			w, lead, a, _ := newPatientGroup(t, seed, failover)
 			w.slowData[a] = seed%2 == 0 // only the other follower can win
 			w.write(lead, "x")
@@ -104,7 +104,7 @@ func TestSilentLeaderIsReplacedInTime(t *testing.T) {
 }
 
 func TestCutOffLeaderStepsDownInTime(t *testing.T) {
-	for seed := range defaultFailoverTicks {
+	for seed := range require.Seeds(t, defaultFailoverTicks) {
 		w, lead, a, b := newPatientGroup(t, seed, defaultFailoverTicks)
 		w.partitioned[a][lead], w.partitioned[b][lead] = true, true // the followers still hear the leader
 		ticks := w.ticksUntil(func() bool { return w.cores[lead] == 0 })
@@ -146,7 +146,7 @@ func TestSettingDelaysNoOtherElection(t *testing.T) {
 		}, 3 * electionTicks},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range 30 {
+			for seed := range require.Seeds(t, 30) {
 				w, lead, a, b := newPatientGroup(t, seed, 600)
 				c.fault(w, lead, a, b)
 				w.wantReplaced(-1, 0, c.within)
@@ -165,7 +165,7 @@ func TestLeaderStepsDownSoonWhenItsFollowersHaveExited(t *testing.T) {
 
 // A member of release 0.5.0 has the timeouts of the shortest setting.
 func TestMorePatientFollowerDecides(t *testing.T) {
-	for seed := range 50 {
+	for seed := range require.Seeds(t, 50) {
 		w, lead, _, _ := newPatientGroup(t, seed, electionTicks, defaultFailoverTicks, electionTicks)
 		require.Equal(t, lead, 0)
 		w.slowData[1+seed%2] = true

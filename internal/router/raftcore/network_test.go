@@ -5,13 +5,13 @@ import (
 	"math/bits"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 const (
 	second = 1000 / TickMillis // in ticks
 	minute = 60 * second
-	// networkSeeds is the number of runs of each case.
-	networkSeeds = 3
 )
 
 // network adds packet loss, servers and pauses to a world. Raft's messages always arrive, as they do over TCP.
@@ -39,10 +39,10 @@ type lateStatus struct {
 	in      Input
 }
 
-// runNetworks runs a case with several seeds, and with each member as the first leader.
+// runNetworks runs a case with several seeds. The members take turns as the first leader.
 func runNetworks(t *testing.T, name string, run func(n *network)) {
 	t.Run(name, func(t *testing.T) {
-		for seed := range networkSeeds {
+		for seed := range require.Seeds(t, Members) {
 			w := newWorld(t)
 			w.cfg.FailoverTicks = 35
 			w.start(0, 1, 2)

@@ -1,7 +1,6 @@
 package volume
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
@@ -15,8 +14,6 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/redisconf"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
-
-var histories = flag.Int("histories", 1000, "number of histories in TestVolumeHistories")
 
 // firstDay has a Unix time of ten digits, as in the headers of real dumps.
 var firstDay = time.Unix(1.8e9, 0)
@@ -36,7 +33,7 @@ const (
 func TestVolumeHistories(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		<-time.After(time.Until(firstDay))
-		for seed := range *histories {
+		for seed := range require.Seeds(t, 1000) {
 			if failure := runHistory(seed, nil); failure != "" {
 				t.Fatal(failure)
 			}
@@ -46,11 +43,12 @@ func TestVolumeHistories(t *testing.T) {
 
 // TestVolumeHistoriesNeedEverySync leaves out each sync of this package in turn.
 func TestVolumeHistoriesNeedEverySync(t *testing.T) {
+	const maxHistories = 5000 // not scaled, because each search ends at its first failure
 	synctest.Test(t, func(t *testing.T) {
 		<-time.After(time.Until(firstDay))
 		for _, omitted := range listSyncs(t) {
 			seed, failure := 0, ""
-			for ; failure == "" && seed < 5**histories; seed++ {
+			for ; failure == "" && seed < maxHistories; seed++ {
 				failure = runHistory(seed, func(caller string) bool { return caller == omitted })
 			}
 			if failure == "" {

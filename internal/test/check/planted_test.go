@@ -5,13 +5,14 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/test/history"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 const seeds = 20
 
 // TestSoundStorePasses checks for false positives. The other tests check that planted bugs are found.
 func TestSoundStorePasses(t *testing.T) {
-	for seed := range uint64(seeds) {
+	for seed := range require.Seeds(t, uint64(seeds)) {
 		ops, final, _ := newToy(planted{}).run(seed)
 		if found := Run(ops, final, Options{Replicas: 2}); len(found) != 0 {
 			t.Fatalf("seed %d: findings on a correct store: %v", seed, found)
@@ -20,7 +21,7 @@ func TestSoundStorePasses(t *testing.T) {
 }
 
 func TestEarlyCorrectionOff(t *testing.T) {
-	for seed := range uint64(seeds) {
+	for seed := range require.Seeds(t, uint64(seeds)) {
 		ops, final, _ := newToy(planted{earlyOff: true, lateOff: true}).run(seed)
 		found := Run(ops, final, Options{Replicas: 2})
 		requireFinding(t, seed, found, NoLoss, "older than the acknowledged")
@@ -29,7 +30,7 @@ func TestEarlyCorrectionOff(t *testing.T) {
 }
 
 func TestBufferDropped(t *testing.T) {
-	for seed := range uint64(seeds) {
+	for seed := range require.Seeds(t, uint64(seeds)) {
 		ops, final, _ := newToy(planted{bufferDropped: true}).run(seed)
 		found := Run(ops, final, Options{Replicas: 2})
 		requireFinding(t, seed, found, NoLoss, "holds nothing")
@@ -54,7 +55,7 @@ func TestBufferDroppedAtTheEnd(t *testing.T) {
 }
 
 func TestLateCorrectionOff(t *testing.T) {
-	for seed := range uint64(seeds) {
+	for seed := range require.Seeds(t, uint64(seeds)) {
 		ops, final, lost := newToy(planted{lateOff: true}).run(seed)
 		found := Run(ops, final, Options{Replicas: 2})
 		requireFinding(t, seed, found, NoLoss, "holds nothing")
@@ -69,7 +70,7 @@ func TestLateCorrectionOff(t *testing.T) {
 
 // TestHeadOfLine checks that LIVE detects head-of-line blocking, and accepts a correct store.
 func TestHeadOfLine(t *testing.T) {
-	for seed := range uint64(seeds) {
+	for seed := range require.Seeds(t, uint64(seeds)) {
 		for _, broken := range []bool{false, true} {
 			toy := newToy(planted{headOfLine: broken})
 			ops, _, _ := toy.run(seed)

@@ -36,6 +36,7 @@ type testHost struct {
 	full         bool   // see CheckMaxMemory
 	pause        Checks // see CheckPauseWrites
 	durable      bool   // users, settings and code are stored
+	checksUsers  bool   // stays set, as in the real host
 	hasUsersFile bool
 	commits      int // calls of AwaitCommit
 	target       acceptingTarget
@@ -82,7 +83,8 @@ func (h *testHost) BeginBatch() (int64, Checks) {
 	if h.full {
 		checks |= CheckMaxMemory
 	}
-	if h.users.Restricted() {
+	h.checksUsers = h.checksUsers || h.users.Restricted()
+	if h.checksUsers {
 		checks |= CheckUsers
 	}
 	return h.Micros(), checks | h.pause

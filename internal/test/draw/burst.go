@@ -16,3 +16,16 @@ func Burst(random *rand.Rand, capacity int) int {
 		return capacity + 1 + random.IntN(capacity+1)
 	}
 }
+
+// AfterBursts returns a function that a model calls after each step. That function calls catchUp, such as a sync, at
+// the end of each Burst.
+func AfterBursts(random *rand.Rand, capacity int, catchUp func()) (countStep func()) {
+	left := Burst(random, capacity)
+	return func() {
+		left--
+		if left == 0 {
+			left = Burst(random, capacity)
+			catchUp()
+		}
+	}
+}

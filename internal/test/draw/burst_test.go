@@ -3,6 +3,8 @@ package draw
 import (
 	"math/rand/v2"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestBurstDrawsEachClassOfLength(t *testing.T) {
@@ -27,6 +29,18 @@ func TestBurstDrawsEachClassOfLength(t *testing.T) {
 			if counts[class] < draws/5 {
 				t.Errorf("capacity %d: only %d of %d bursts are in the class %q", capacity, counts[class], draws, class)
 			}
+		}
+	}
+}
+
+func TestAfterBurstsCatchesUpAtTheEndOfEachBurst(t *testing.T) {
+	const capacity = 20
+	twin, catchUps := rand.New(rand.NewPCG(1, 0)), 0
+	countStep := AfterBursts(rand.New(rand.NewPCG(1, 0)), capacity, func() { catchUps++ })
+	for finished := range 100 {
+		for range Burst(twin, capacity) {
+			require.Equal(t, catchUps, finished)
+			countStep()
 		}
 	}
 }

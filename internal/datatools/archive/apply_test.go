@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math/rand/v2"
 	"net"
 	"strconv"
 	"strings"
@@ -20,6 +21,7 @@ import (
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/changes"
+	"github.com/distributedstorage/ds/internal/test/draw"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -141,6 +143,8 @@ func TestStandbyCopiesEveryChange(t *testing.T) {
 	} {
 		primary.do(toAny(strings.Fields(line))...)
 	}
+	random := rand.New(rand.NewPCG(1, 0))
+	primary.drawValues(random)
 	primary.do("SET", "large", strings.Repeat("v", largeBytes+1))
 	primary.do("EVAL", fillList, 1, "list", 2000, 100)
 	primary.do("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function{function_name='f', callback=function() return 7 end, flags={'no-writes'}}")
@@ -158,6 +162,7 @@ func TestStandbyCopiesEveryChange(t *testing.T) {
 	primary.do("LTRIM", "renamed", 1000, -1)
 	primary.do("FUNCTION", "FLUSH")
 	primary.do("DEL", "h")
+	primary.drawValues(random)
 	standby.catchUp(primary)
 	standby.KillRouter()
 	standby.StartAll()
@@ -170,6 +175,15 @@ func TestStandbyCopiesEveryChange(t *testing.T) {
 	standby.AwaitConverged()
 	standby.catchUp(primary)
 	requireEqualStores(t, standby.archivedStore, primary)
+}
+
+// drawValues gives the same keys new values of any shape.
+func (s *archivedStore) drawValues(random *rand.Rand) {
+	for key := range require.Seeds(s.t, 3*len(draw.AllShapes)) {
+		for _, words := range draw.Value(random, fmt.Sprint("drawn", key), draw.AllShapes) {
+			s.do(words...)
+		}
+	}
 }
 
 func toAny(words []string) (list []any) {

@@ -13,10 +13,14 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/changes"
 	"github.com/distributedstorage/ds/internal/ops/health"
+	"github.com/distributedstorage/ds/internal/test/draw"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-const modelLocation = "s3://model"
+const (
+	modelLocation  = "s3://model"
+	meanStepMillis = 20
+)
 
 // world has two or three stores, their archivers, commands and one bucket. It uses the real plans, duties and headers.
 // Each actor reads the archive, reads its store and acts in separate steps, so its view may be out of date.
@@ -33,6 +37,8 @@ type world struct {
 	late     []func() // handovers whose requests have timed out, and may yet arrive
 	stores   []*modelStore
 	commands []*modelCommand
+
+	lagging any // the *modelStore, *modelArchiver or *modelCommand that takes no step; nil if there is none
 
 	acknowledged []int
 	seen         map[string]int // rare events, over all seeds
@@ -141,7 +147,7 @@ func (w *world) acceptWrite(s *modelStore) {
 }
 
 func (w *world) stepStore(s *modelStore) {
-	if s.role == roles.Demoted && s.final == 0 {
+	if s.role == roles.Demoted && s.final == 0 && w.lagging != s {
 		s.seq++
 		s.final, s.draining = s.seq, false
 	}
@@ -149,6 +155,9 @@ func (w *world) stepStore(s *modelStore) {
 
 func (w *world) stepArchiver(s *modelStore) {
 	a := &s.archiver
+	if w.lagging == a {
+		return
+	}
 	s.report.Reported, s.report.Error = w.now, ""
 	switch {
 	case a.pending != nil:
@@ -258,6 +267,7 @@ func (w *world) beginCommand(s *modelStore, name string) *modelCommand {
 func (w *world) stepCommand(c *modelCommand) {
 	s := c.store
 	switch {
+	case w.lagging == c:
 	case c.pending != nil:
 		c.pending()
 		c.pending = nil
@@ -304,7 +314,7 @@ func (w *world) prepareMove(c *modelCommand, o *observation, m move) {
 
 // work makes one step of a random actor.
 func (w *world) work() {
-	w.now += int64(w.rng.IntN(40))
+	w.now += int64(w.rng.IntN(2 * meanStepMillis))
 	s := w.stores[w.rng.IntN(len(w.stores))]
 	switch n := w.rng.IntN(20); {
 	case n < 8:
@@ -320,6 +330,16 @@ func (w *world) work() {
 		w.acceptWrite(s)
 	}
 	w.checkSafety()
+}
+
+// drawLag chooses the actor that takes no step during the next burst.
+func (w *world) drawLag() {
+	s := w.stores[w.rng.IntN(len(w.stores))]
+	actors := []any{nil, nil, s, &s.archiver}
+	if len(w.commands) > 0 {
+		actors = append(actors, w.commands[w.rng.IntN(len(w.commands))])
+	}
+	w.lagging = actors[w.rng.IntN(len(actors))]
 }
 
 // disturb begins a command or a fault.
@@ -390,7 +410,7 @@ func (w *world) settle() {
 
 // checkRecovery heals all faults. Then commands without --force must give one primary, and a switchover must work.
 func (w *world) checkRecovery() {
-	w.commands = nil
+	w.commands, w.lagging = nil, nil
 	for _, s := range w.stores {
 		s.cutOff = false
 	}
@@ -429,7 +449,10 @@ func TestSwitchoverModel(t *testing.T) {
 	for seed := range seeds {
 		w := newWorld(t, seed, seen)
 		calm := 5 + w.rng.IntN(40)
+		outlastedMillis := []int{maxDemotionLagMillis, raceMillis, maxReportAgeMillis}[seed%3]
+		countStep := draw.AfterBursts(w.rng, outlastedMillis/meanStepMillis, w.drawLag)
 		for range 3000 {
+			countStep()
 			if w.work(); w.rng.IntN(calm) == 0 {
 				w.disturb()
 			}

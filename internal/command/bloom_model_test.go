@@ -87,7 +87,8 @@ func (s *pagedKeyspace) moveFilter(key string, rng *rand.Rand) {
 
 // A filter in tiny pages, which are often missing, has the replies and the bits of a flat one.
 func TestFiltersEqualModel(t *testing.T) {
-	for seed := range require.Seeds(t, uint64(6)) {
+	seeds, lacked, longer := require.Seeds(t, uint64(6)), 0, 0
+	for seed := range seeds {
 		rng, cfg := rand.New(rand.NewPCG(seed, 0)), tinyPieces([]int{64, 256}[seed/3%2])
 		cfg.Work, cfg.CacheBytes = []int{1000, 1 << 16}[seed%2], []int{2000, 20_000, 1 << 20}[seed%3]
 		s := newPagedKeyspace(t, cfg)
@@ -103,9 +104,7 @@ func TestFiltersEqualModel(t *testing.T) {
 				s.call("del k")
 				require.Equal(t, s.call(fmt.Sprint("bf.reserve k 0.01 ", plan.Capacity, " expansion ", plan.Growth)), "OK")
 			}
-			if rng.IntN(3) == 0 {
-				s.dropCache(cfg)
-			}
+			s.drawLag(rng, cfg)
 			items := make([]string, 1+rng.IntN(6))
 			for i := range items {
 				items[i] = strconv.Itoa(rng.IntN(120))
@@ -132,9 +131,10 @@ func TestFiltersEqualModel(t *testing.T) {
 				require.Equal(t, header+bits, string(m.AppendHeader(nil))+string(slices.Concat(m.bits...)))
 			}
 		}
-		if s.lacked == 0 || s.longer == 0 {
-			t.Errorf("seed %d: %d runs lacked pages, and %d were long", seed, s.lacked, s.longer)
-		}
+		lacked, longer = lacked+min(s.lacked, 1), longer+min(s.longer, 1)
+	}
+	if require.IsFullScale(t) && uint64(min(lacked, longer)) < seeds*9/10 {
+		t.Errorf("of %d histories, %d lacked pages, and %d had long runs", seeds, lacked, longer)
 	}
 }
 

@@ -307,6 +307,7 @@ func TestFieldExpiryAgainstModel(t *testing.T) {
 		for i := range 1500 {
 			m.now += rng.Int64N(1 << rng.IntN(7))
 			s.now = m.now
+			s.drawLag(rng, s.cache.Config)
 			key, names := []string{"a", "a", "b", "c"}[rng.IntN(4)], make([]string, 1+rng.IntN(1+fields>>rng.IntN(12)))
 			for i := range names {
 				names[i] = fmt.Sprint("f", rng.IntN(fields))

@@ -238,9 +238,7 @@ func TestJSONEditsEqualModel(t *testing.T) {
 			}
 			words, edit := g.drawEdit()
 			words = slices.Insert(words, 1, "k", path)
-			if g.IntN(3) == 0 {
-				s.dropCache(cfg)
-			}
+			s.drawLag(g.Rand, cfg)
 			before := root.String()
 			reply, _ := s.do(words...)
 			applyEdit(root, matches, edit)

@@ -13,6 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/test/draw"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -34,9 +35,23 @@ type pagedKeyspace struct {
 
 	committed map[string]*Record // as the last command has left them
 
+	phase     pagePhase
+	phaseLeft int // commands
+	unwritten []*tree.Checkpoint
+
 	pauses         int // of the running command
 	lacked, longer int // runs that lacked pages, and long runs
 }
+
+// pagePhase is what happens to the pages of a pagedKeyspace during a burst of commands.
+type pagePhase int
+
+const (
+	pagesCached    pagePhase = iota
+	pagesMissing             // each command begins with an empty cache
+	pagesUnwritten           // a checkpoint is written only when a command waits for it
+	pagePhases
+)
 
 // inMemory is a configuration with which no collection has pages.
 var inMemory = tree.Config{PageBytes: 1 << 30, Work: math.MaxInt}
@@ -49,6 +64,26 @@ func newPagedKeyspace(t *testing.T, cfg tree.Config) *pagedKeyspace {
 
 func (s *pagedKeyspace) dropCache(cfg tree.Config) {
 	s.cache = tree.NewCache(cfg, func() tree.ID { s.lastID++; return s.lastID })
+	s.unwritten = nil
+}
+
+// drawLag divides a history into bursts, each with its own pagePhase. Call it before each command.
+func (s *pagedKeyspace) drawLag(rng *rand.Rand, cfg tree.Config) {
+	const commandsPerLog = 40 // at 50 bytes each, they fill the MaxRecordBytes of tiny pages
+	if s.phaseLeft == 0 {
+		s.phase, s.phaseLeft = pagePhase(rng.IntN(int(pagePhases))), draw.Burst(rng, commandsPerLog)
+	}
+	s.phaseLeft--
+	if s.phase == pagesMissing {
+		s.dropCache(cfg)
+	}
+}
+
+func (s *pagedKeyspace) finishCheckpoints() {
+	for _, p := range s.unwritten {
+		s.WriteCheckpoint(p)
+	}
+	s.unwritten = nil
 }
 
 func (s *pagedKeyspace) ReadPages(r *tree.Reader) {
@@ -63,7 +98,7 @@ func (s *pagedKeyspace) Find(key []byte) *Record { return new(s.records[string(k
 
 func (s *pagedKeyspace) PageLost() { panic("a page does not exist") }
 
-func (s *pagedKeyspace) AwaitCheckpoint(*tree.Checkpoint) {} // do writes each one at once
+func (s *pagedKeyspace) AwaitCheckpoint(*tree.Checkpoint) { s.finishCheckpoints() }
 
 func (s *pagedKeyspace) Pause() {
 	if s.pauses++; s.pauses > 10_000 {
@@ -149,7 +184,7 @@ func (s *pagedKeyspace) commit(byKey map[string]*Record) {
 	for key, r := range byKey {
 		if r.Writes > 0 && r.Tree() != 0 {
 			if _, begun := s.cache.Writing(r.Value); begun != nil {
-				s.WriteCheckpoint(begun)
+				s.unwritten = append(s.unwritten, begun)
 			}
 		}
 		var stored Record
@@ -157,6 +192,9 @@ func (s *pagedKeyspace) commit(byKey map[string]*Record) {
 			stored.Begin(new(r.Head()), bytes.Clone(r.StoredValue()))
 		}
 		s.records[key] = stored
+	}
+	if s.phase != pagesUnwritten {
+		s.finishCheckpoints()
 	}
 }
 
@@ -277,9 +315,7 @@ func TestMissingPagesDoNotChangeResults(t *testing.T) {
 			if f.IntN(100) == 0 {
 				words = []string{"copy", f.group + "0", f.group + "1", "replace"}
 			}
-			if f.IntN(3) == 0 {
-				paged.dropCache(cfg)
-			}
+			paged.drawLag(f.Rand, cfg)
 			paged.now, reference.now = paged.now+1, paged.now+1
 			got, gotEvents := paged.do(words...)
 			if want, events := reference.do(words...); got != want || gotEvents != events || strings.Contains(got, "but N is") {

@@ -217,9 +217,10 @@ func TestProducersModel(t *testing.T) {
 		s.now, s.maxValue = 1, 1<<20
 		s.do("xgroup", "create", "s", "g", "0", "mkstream")
 		seen, repeats := map[string]bool{}, 0
-		for step := range 700 {
+		for step := range 560 {
 			s.now += 250 * rng.Int64N(3)
-			switch n := rng.IntN(100); {
+			s.drawLag(rng, cfg)
+			switch n := rng.IntN(80); {
 			case n < 2:
 				r := rdb.Retention{Seconds: 3 + 10*rng.Int64N(2), Pairs: 2 + 3*rng.Int64N(2)}
 				s.expectReplies(fmt.Sprintf("xcfgset s idmp-duration %d idmp-maxsize %d → OK", r.Seconds, r.Pairs))
@@ -233,8 +234,6 @@ func TestProducersModel(t *testing.T) {
 				}
 			case n < 10:
 				s.do("xreadgroup", "group", "g", fmt.Sprint(n), "count", "2", "streams", "s", ">")
-			case n < 30:
-				s.dropCache(cfg)
 			default:
 				producer, message := "p"+strings.Repeat("\x00", rng.IntN(4)), strings.Repeat("\x00\x01", 1+rng.IntN(7))
 				got, _ := s.do("xadd", "s", "maxlen", "10", "idmp", producer, message, "*", "f", "v")

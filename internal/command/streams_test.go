@@ -180,9 +180,8 @@ func TestMissingPagesDoNotChangeStreams(t *testing.T) {
 		paged, reference := newPagedKeyspace(t, cfg), newPagedKeyspace(t, inMemory)
 		for range 600 {
 			words := drawStreamCommand(rng, added, templates)
-			if added += int(BoolToInt(words[0] == "xadd")); rng.IntN(3) == 0 {
-				paged.dropCache(cfg)
-			}
+			added += int(BoolToInt(words[0] == "xadd"))
+			paged.drawLag(rng, cfg)
 			paged.now += 1000
 			reference.now += 1000
 			got, gotEvents := paged.do(words...)

@@ -72,11 +72,9 @@ func TestPagedStringsEqualFlatOnes(t *testing.T) {
 		paged.do("rpush", "list", "a", "b", "c", "a")
 		flat.do("rpush", "list", "a", "b", "c", "a")
 		for range 4000 {
-			if f.IntN(3) == 0 {
-				cfg := tinyPieces([]int{64, 100, 256}[f.IntN(3)])
-				cfg.Work, cfg.CacheBytes = []int{1000, 1 << 16}[seed%2], []int{2000, 20_000, 1 << 20}[seed%3]
-				paged.dropCache(cfg)
-			}
+			cfg := tinyPieces([]int{64, 100, 256}[f.IntN(3)])
+			cfg.Work, cfg.CacheBytes = []int{1000, 1 << 16}[seed%2], []int{2000, 20_000, 1 << 20}[seed%3]
+			paged.drawLag(f.Rand, cfg)
 			paged.now, flat.now = paged.now+1, paged.now+1
 			words := drawStringCommand(&f)
 			got, gotEvents := paged.do(words...)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/test/draw"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -49,7 +50,16 @@ func TestNoWakeupOfAReaderIsLost(t *testing.T) {
 		q.run("0 xgroup create s g $ mkstream", "0 xgroup create t g $ mkstream")
 		q.replies = nil
 		added, waiting := map[string]int{}, map[string]string{}
-		for i := range 24 {
+		const clients = 24
+		respond := func() {
+			for range rng.IntN(4) {
+				q.respond(rng.IntN(len(q.due) + 1))
+			}
+		}
+		if seed%3 == 1 { // the servers lag, in some histories until all clients have sent their commands
+			respond = draw.AfterBursts(rng, clients/2, respond)
+		}
+		for i := range clients {
 			client, key := string(rune('A'+i)), []string{"s", "t"}[rng.IntN(2)]
 			switch rng.IntN(5) {
 			case 0:
@@ -62,9 +72,7 @@ func TestNoWakeupOfAReaderIsLost(t *testing.T) {
 				waiting[client] = []string{key + " >", "s t > >"}[rng.IntN(3)/2]
 				q.deliver(q.input(client + " xreadgroup group g x count 1 block 0 streams " + waiting[client]))
 			}
-			for range rng.IntN(4) {
-				q.respond(rng.IntN(len(q.due) + 1))
-			}
+			respond()
 		}
 		q.settle()
 		for key, n := range added {

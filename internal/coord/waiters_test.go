@@ -10,6 +10,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/test/casefile"
+	"github.com/distributedstorage/ds/internal/test/draw"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -98,16 +99,21 @@ func TestWaitersAccountForEveryElement(t *testing.T) {
 			}
 			q.replies = nil
 		}
-		for range 200 {
-			client := byte('a' + random.IntN(8))
-			if random.IntN(3) == 0 {
+		const clients = 8
+		countStep := draw.AfterBursts(random, clients, func() {
+			for range 1 + random.IntN(4) {
 				q.respond(random.IntN(len(q.due) + 1))
-			} else if line := randomQueueCommand(random, pending[client], &pushed); line != "" {
+			}
+		})
+		for range 140 {
+			client := byte('a' + random.IntN(clients))
+			if line := randomQueueCommand(random, pending[client], &pushed); line != "" {
 				if pending[client] == "" {
 					pending[client] = line
 				}
 				q.deliver(q.input(string(client) + " " + line))
 			}
+			countStep()
 			collect()
 		}
 		q.settle()

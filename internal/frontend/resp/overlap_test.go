@@ -2,6 +2,8 @@ package resp
 
 import (
 	"math/rand"
+	randv2 "math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -9,6 +11,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/frontend/pubsub"
 	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/test/draw"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -98,6 +101,9 @@ func TestOverlapChangesNoReply(t *testing.T) {
 		for range 40 {
 			all = append(all, strings.Split(choices[rng.Intn(len(choices))], ";")...)
 		}
+		burst := []string{"INCR a", "GET b", "PUBLISH c m", declaredIncr}[rng.Intn(4)]
+		repeats := draw.Burst(randv2.New(rng), []int{maxOverlap, maxTurnGap, maxTurnCommands}[seed%3])
+		all = slices.Insert(all, rng.Intn(len(all)), slices.Repeat([]string{burst}, repeats)...)
 		for _, line := range all {
 			single.feedLines(line)
 		}

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/test/draw"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
@@ -149,7 +150,7 @@ func (k *modelClient) addAppend(payload string) {
 // writeScript draws the commands, and queues them for the network.
 func (k *modelClient) writeScript(r *rand.Rand) {
 	k.addAppend(k.drawPayload(r))
-	for range r.IntN(12) {
+	for range draw.Burst(r, 10) - 1 { // more than the small values of MaxPending and writesInPlace
 		k.addCommand(r)
 	}
 	if k.ending == quits {

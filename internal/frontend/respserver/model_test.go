@@ -21,6 +21,7 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/resp"
 	"github.com/distributedstorage/ds/internal/frontend/resp/resptest"
 	"github.com/distributedstorage/ds/internal/sys/certs"
+	"github.com/distributedstorage/ds/internal/test/draw"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
@@ -90,8 +91,32 @@ type model struct {
 	confirmRound func() // nil unless a ReadIndex round is in progress
 	limitRaised  bool   // the request budget has grown, which wakes no connection
 
+	lagging party
+
 	slowUpload  *requestAccount // nil if there is none
 	recheckedAt int64           // bytes that the server had read when the arrivalRechecks last fired
+}
+
+// party is a source of events. A lagging party acts only when no other can.
+type party int
+
+const (
+	noParty party = iota
+	firstLoop
+	engineReplies
+	engineFlushes
+	leadershipRounds
+	clientReads
+	parties
+)
+
+// longLag is a number of events that exceeds the usual number of commands of all clients.
+const longLag = 100
+
+func (m *model) drawLag() {
+	if m.seed%11 < 6 {
+		m.lagging = party(m.rand.IntN(int(parties)))
+	}
 }
 
 func (m *model) pick(values ...int) int { return values[m.rand.IntN(len(values))] }
@@ -182,10 +207,15 @@ func (m *model) fail(k *modelClient, format string, args ...any) {
 func (m *model) run() {
 	const maxEvents = 1_000_000
 	disturbed, rarity := m.pick(0, 100, 300, 1000), m.pick(20, 100)
+	countEvent := draw.AfterBursts(m.rand, longLag, m.drawLag)
 	for n := 0; ; n++ {
 		synctest.Wait()
 		m.observe()
-		events := m.listEvents(n < disturbed)
+		countEvent()
+		events := m.listEvents(n < disturbed, m.lagging)
+		if len(events) == 0 {
+			events = m.listEvents(n < disturbed, noParty)
+		}
 		switch {
 		case n == maxEvents:
 			m.t.Fatalf("seed %d: the events never end", m.seed)
@@ -203,31 +233,33 @@ func (m *model) run() {
 }
 
 // listEvents returns the possible events. The router's are repeated, so that it often runs out of work.
-func (m *model) listEvents(disturbed bool) (events []func()) {
+func (m *model) listEvents(disturbed bool, lagging party) (events []func()) {
 	e := &m.engine
 	for _, id := range m.host.scheduler.listReady() {
-		events = append(events, func() { m.host.scheduler.resume(id) })
+		if id != 0 || lagging != firstLoop {
+			events = append(events, func() { m.host.scheduler.resume(id) })
+		}
 	}
-	if len(e.unflushed) > 0 {
+	if len(e.unflushed) > 0 && lagging != engineFlushes {
 		events = append(events, m.flushReplies)
 	}
 	if m.seed%2 == 0 {
 		events = slices.Repeat(events, 4)
 	}
-	if len(e.replies) > 0 {
+	if len(e.replies) > 0 && lagging != engineReplies {
 		events = append(events, func() { e.deliverReply(m.rand.IntN(len(e.replies))) })
 	}
 	if len(e.waiters) > 0 && !disturbed {
 		events = append(events, m.serveWaiter)
 	}
-	if yes := m.confirmRound; yes != nil {
+	if yes := m.confirmRound; yes != nil && lagging != leadershipRounds {
 		events = append(events, func() { m.confirmRound = nil; yes() })
 	}
 	for _, k := range m.clients {
 		if k.canSend() {
 			events = append(events, func() { k.send(m.rand) })
 		}
-		if k.canRead() {
+		if k.canRead() && lagging != clientReads {
 			events = append(events, func() {
 				if err := k.read(m.rand); err != nil {
 					m.fail(k, "%v", err)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/test/draw"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -172,11 +173,14 @@ func changeBoth(rng *rand.Rand, c *Collection, t int, model []Item, keyed, grows
 // Runs are aborted, writes fail, checkpoints are late or fail, routers restart, and the cache is small. The
 // items always equal those of the model. Without faults, no page is left over.
 func TestCollectionMatchesModel(t *testing.T) {
+	const roundsPerLog = 60 // at 50 bytes each, they fill burstBytes
 	for seed := range require.Seeds(t, uint64(24)) {
 		s := &store{T: t, rng: rand.New(rand.NewPCG(seed, 1)), pages: map[ID][]byte{}}
 		s.restart()
-		keyed, faults := seed&1 == 0, seed&2 == 0
+		keyed, faults, lags := seed&1 == 0, seed&2 == 0, seed%3 == 1
 		var model [Trees][]Item
+		countUnwritten := draw.AfterBursts(s.rng, roundsPerLog, s.finishPending)
+		countUnread := draw.AfterBursts(s.rng, roundsPerLog, func() { s.checkAll(seed, model, keyed, faults) })
 		for round := range 400 {
 			var value []byte
 			var after [Trees][]Item
@@ -210,19 +214,16 @@ func TestCollectionMatchesModel(t *testing.T) {
 			if r.ReleaseCheckpoints(); faults && s.pending != nil && round%8 == 0 {
 				s.cache.Drop(s.pending)
 				s.pending = nil
-			} else if fails || s.rng.IntN(2) == 0 {
+			} else if fails || !lags && s.rng.IntN(2) == 0 {
 				s.finishPending()
 			}
+			countUnwritten()
 			if faults && s.rng.IntN(30) == 0 {
 				s.restart()
 			}
-			if round%20 == 0 {
-				if s.checkItems(seed, model); keyed {
-					s.checkFind(seed, model[0])
-				}
-				s.checkPages(seed, faults)
-			}
+			countUnread()
 		}
+		s.checkAll(seed, model, keyed, faults)
 		if s.cache.pins != 0 || s.cache.pinnedBytes != 0 {
 			t.Fatalf("seed %d: %d collections and %d bytes stay pinned", seed, s.cache.pins, s.cache.pinnedBytes)
 		}
@@ -230,6 +231,14 @@ func TestCollectionMatchesModel(t *testing.T) {
 			t.Fatalf("seed %d: %d long runs and %d pages", seed, s.long, len(s.pages))
 		}
 	}
+}
+
+func (s *store) checkAll(seed uint64, model [Trees][]Item, keyed, faults bool) {
+	s.checkItems(seed, model)
+	if keyed {
+		s.checkFind(seed, model[0])
+	}
+	s.checkPages(seed, faults)
 }
 
 // checkItems reads a random range of each tree in both directions, and all of it from a snapshot.

@@ -3,6 +3,7 @@ package link
 import (
 	"encoding/binary"
 	"io"
+	"math/rand/v2"
 	"net"
 	"runtime"
 	"sync"
@@ -11,6 +12,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/distributedstorage/ds/internal/test/draw"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -31,18 +33,23 @@ func eachConn(t *testing.T, test func(t *testing.T, near, far net.Conn)) {
 // socket.
 func TestOutboxKeepsOrder(t *testing.T) {
 	eachConn(t, func(t *testing.T, near, far net.Conn) {
-		const writers, records, size = 8, 2000, 40
+		const writers, records, size = 8, 2000, 400
 		o := NewOutbox(near, func(err error) { t.Error(err) })
 		var all sync.WaitGroup
 		for w := range writers {
 			all.Go(func() {
 				rec := make([]byte, size)
+				countRecord := o.Flush
+				if w%2 == 1 {
+					countRecord = draw.AfterBursts(rand.New(rand.NewPCG(uint64(w), 0)), maxPooledBuffer/size, o.Flush)
+				}
 				for i := range records {
 					binary.LittleEndian.PutUint32(rec, uint32(w))
 					binary.LittleEndian.PutUint32(rec[4:], uint32(i))
 					o.Append(rec)
-					o.Flush()
+					countRecord()
 				}
+				o.Flush()
 			})
 		}
 		var next [writers]uint32

@@ -12,3 +12,6 @@ func (m *Migration) RestoreQuietPeriod() { m.quietPeriod = quietPeriod }
 
 // GiveUpOnDoubt makes a cutover end at once if the source may lack writes.
 func (m *Migration) GiveUpOnDoubt() { m.confirmPeriod = 0 }
+
+// BatchKeys is the most keys that one batch holds.
+const BatchKeys = batchKeys

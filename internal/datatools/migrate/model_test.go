@@ -12,6 +12,7 @@ import (
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/datatools/migrate"
+	"github.com/distributedstorage/ds/internal/test/draw"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
@@ -33,7 +34,10 @@ func TestAgainstModel(t *testing.T) {
 	}
 }
 
-const modelDatabases = 3
+const (
+	modelDatabases = 3
+	shapedKeys     = 3 // in each database
+)
 
 type history struct {
 	rng                   *rand.Rand
@@ -81,10 +85,14 @@ func runHistory(t *testing.T, seed int) {
 				h.writeStore()
 			}
 		}
+		if step%4 == 1 {
+			h.writeBurst()
+		}
 		faults[fault%len(faults)]()
 		for range 240 {
 			h.writeSource()
 		}
+		h.writeShape()
 		if step == 3 || h.rng.IntN(2) == 0 {
 			h.storeLink.Heal()
 			m.awaitSync()
@@ -121,8 +129,11 @@ func (h *history) addDatabase() {
 	if h.databases < modelDatabases {
 		h.source.fill(h.databases, "s", 700)
 		h.source.fill(h.databases, "d", 20)
-		h.source.save()
 		h.databases++
+		for range shapedKeys {
+			h.writeShape()
+		}
+		h.source.save()
 	}
 }
 
@@ -168,6 +179,23 @@ func (h *history) writeSource() {
 		h.source.do(db, "SET d%d %d", key%20, h.serial)
 	default:
 		h.source.do(db, "SET k%d %d", key, h.serial)
+	}
+}
+
+// writeShape gives one of the keys "v…" a value of any shape.
+func (h *history) writeShape() {
+	t, db := h.source.t, h.source.db(h.rng.IntN(h.databases))
+	for _, words := range draw.Value(h.rng, fmt.Sprint("v", h.rng.IntN(shapedKeys)), draw.RedisShapes) {
+		require.NoError(t, db.Do(t.Context(), words...).Err())
+	}
+}
+
+// writeBurst changes up to more keys "b…" than a batch holds. It uses a script, so the copy reads nothing in between.
+func (h *history) writeBurst() {
+	const script = "for i = 1, ARGV[1] do redis.call('APPEND', 'b' .. i, 'x') end return 1"
+	t, keys := h.source.t, draw.Burst(h.rng, migrate.BatchKeys)
+	for db := range 2 { // otherwise SWAPDB would remove most keys of a database, which ends the copy
+		require.NoError(t, h.source.db(db).Eval(t.Context(), script, nil, keys).Err())
 	}
 }
 
@@ -241,11 +269,17 @@ func runFailoverHistory(t *testing.T, seed int) {
 			m = start()
 		},
 		func() { promote(); replica.follow(h.source.addr) },
-		func() { h.storeLink.Both(faultproxy.Rules{Hold: true}); h.writeLeases(); h.storeLink.Heal() },
+		func() {
+			h.storeLink.Both(faultproxy.Rules{Hold: true})
+			h.writeLeases()
+			h.writeBurst()
+			h.storeLink.Heal()
+		},
 	}
 	for _, fault := range h.rng.Perm(2 * len(faults)) {
 		m.awaitSync()
 		h.writeLeases()
+		h.writeShape()
 		faults[fault%len(faults)]()
 		h.checkLeases()
 	}

@@ -204,7 +204,12 @@ func TestCollectionMatchesModel(t *testing.T) {
 				s.abortRun(commands)
 			}
 			r := s.run(commands)
-			if len(value) > max(s.cache.MaxRecordBytes, s.cache.BatchBytes, s.cache.BurstBytes) || r.Host != nil && len(value) > s.cache.MaxRecordBytes {
+			limit := s.cache.MaxRecordBytes
+			if r.Host == nil {
+				limit = max(limit, s.cache.BatchBytes, s.cache.BurstBytes)
+			}
+			isChanged := !bytes.Equal(value, s.record) // otherwise the limit of an earlier run applies
+			if isChanged && len(value) > limit {
 				t.Fatalf("seed %d: a record has %d bytes", seed, len(value))
 			}
 			fails := faults && s.rng.IntN(20) == 0

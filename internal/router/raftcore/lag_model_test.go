@@ -56,7 +56,7 @@ func TestLaggingFollowerCatchesUp(t *testing.T) {
 				countStep()
 			}
 			followerLags[kind].end(w, follower)
-			w.advance(electionTicks)
+			w.advance(snapshotAckTicks + resendTicks) // the leader may wait for both before it sends again
 			for n, v := range w.disks {
 				if !slices.Equal(v.rows, want) {
 					t.Fatalf("seed %d, lag %d: member %d differs, with %d of %d rows", seed, kind, n, len(v.rows), len(want))

@@ -62,6 +62,9 @@ func TestPauseOfRewritesRenewsTheAppendOnlyFile(t *testing.T) {
 		backUp := func(value string) {
 			require.Equal(t, get("appendonly"), "yes")
 			require.Equal(t, readPersistence(t, db, "aof_enabled"), "1")
+			for _, field := range []string{"pending_rewrite", "buffer_length", "pending_bio_fsync", "delayed_fsync"} {
+				require.Equal(t, readPersistence(t, db, "aof_"+field), "0")
+			}
 			require.NoError(t, db.Set(ctx, "k", value, 0).Err())
 			previous := get(percentage)
 			require.NoError(t, db.ConfigSet(ctx, percentage, "0").Err())

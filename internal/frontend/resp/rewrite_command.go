@@ -33,6 +33,8 @@ func (l KeptLog) infoFields() []Setting {
 		{"aof_enabled", enabled}, {"aof_rewrite_in_progress", running}, {"aof_rewrite_scheduled", "0"},
 		{"aof_last_rewrite_time_sec", last}, {"aof_last_bgrewrite_status", outcome}, {"aof_rewrites", n(l.Rewrites)},
 		{"aof_last_write_status", "ok"}, {"aof_current_size", n(l.Bytes)}, {"aof_base_size", n(l.Bytes)},
+		// Monitors expect these beside aof_enabled:1. No acknowledged write waits for the file.
+		{"aof_pending_rewrite", "0"}, {"aof_buffer_length", "0"}, {"aof_pending_bio_fsync", "0"}, {"aof_delayed_fsync", "0"},
 	}
 }
 

@@ -54,9 +54,14 @@ func checkCounts(t *testing.T, s *Store) {
 			}
 		}
 	}
+	var tails int64
 	for i, g := range s.log.segments {
+		if g != nil && g != s.log.active {
+			tails += g.tailBytes()
+		}
 		if g != nil && (g.live != live[i] || !slices.Equal(g.blocks, blocks[i])) {
 			t.Errorf("segment %d counts %d bytes, it has %d; by block %v, it has %v", g.generation, g.live, live[i], g.blocks, blocks[i])
 		}
 	}
+	require.Equal(t, s.log.tails, tails)
 }

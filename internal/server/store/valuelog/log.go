@@ -44,6 +44,7 @@ type log struct {
 	active   *segment
 	used     int64 // bytes written to all segments
 	live     int64
+	tails    int64 // sum of tailBytes over all segments but the active one
 
 	frame         frameWriter
 	entries       encoder
@@ -232,6 +233,7 @@ func (l *log) rotate(need int64) error {
 		if err := l.writeLink(next.generation); err != nil {
 			return err
 		}
+		l.tails += l.active.tailBytes()
 	}
 	l.addSegment(next)
 	l.active, l.rotated = next, true
@@ -275,6 +277,7 @@ func (l *log) addSegment(s *segment) {
 func (l *log) removeSegment(s *segment) {
 	l.segments[s.index] = nil
 	l.used -= s.end
+	l.tails -= s.tailBytes()
 }
 
 // addLive accounts for a record at p that became live, or dead if size is negative.

@@ -7,7 +7,7 @@ func (s *Store) measureOccupancy() wire.Occupancy {
 	s.quota.PollDisk()
 	if !s.log.pool.deletion.busy { // segments that are being deleted are neither spare nor free
 		reserved := reservedSegments * s.log.segmentSize(0)
-		_, tails := s.log.findTails()
+		tails := s.maintenance.trimmableBytes()
 		s.diskRoom = s.quota.ComputeDiskRoom(s.log.used + tails + max(0, s.log.pool.spareBytes()-reserved))
 	}
 	// The router takes the difference between the disk's size and the room for other programs' files.

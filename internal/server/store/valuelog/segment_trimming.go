@@ -10,37 +10,44 @@ import "github.com/distributedstorage/ds/internal/sys/hostfs"
 // toleratedTailDivisor sets the fraction of a segment that may stay unused. Compaction leaves up to that much.
 const toleratedTailDivisor = minFramesPerSegment
 
-// findTails returns the segment with the longest tail to trim, or nil, and the bytes of all such tails.
-func (l *log) findTails() (longest *segment, bytes int64) {
-	if _, canTruncate := l.pool.fs.(hostfs.Truncater); !canTruncate {
-		return nil, 0
+// tailBytes returns the length of the segment's unused end, or 0 if that is tolerated. Recovery does not read the
+// segments before the checkpoint, so their tails count as garbage, which compaction reclaims.
+func (s *segment) tailBytes() int64 {
+	unused := s.size - s.end
+	if unused <= s.size/toleratedTailDivisor {
+		return 0
 	}
+	return unused
+}
+
+// findLongestTail returns the segment, other than the active one, with the longest tail.
+func (l *log) findLongestTail() (longest *segment) {
 	for _, g := range l.segments {
-		if g == nil || g == l.active || g.unusedBytes() <= g.size/toleratedTailDivisor {
-			continue
-		}
-		bytes += g.unusedBytes()
-		if longest == nil || g.unusedBytes() > longest.unusedBytes() {
+		if g != nil && g != l.active && (longest == nil || g.tailBytes() > longest.tailBytes()) {
 			longest = g
 		}
 	}
-	return longest, bytes
+	return longest
 }
 
-func (s *segment) unusedBytes() int64 { return s.size - s.end }
-
-// needsTrimming reports whether the disk is too full to tolerate the tails that the log has.
-func (m *maintenance) needsTrimming() bool {
-	if !m.lowOnSpace() && !m.quota.DiskNearWarning() {
-		return false
+// trimmableBytes returns the disk space that trimming can free.
+func (m *maintenance) trimmableBytes() int64 {
+	if _, canTruncate := m.fs.(hostfs.Truncater); !canTruncate {
+		return 0
 	}
-	longest, _ := m.log.findTails()
-	return longest != nil
+	return m.log.tails
+}
+
+// needsTrimming reports whether the disk is too full to tolerate the tails that the log has. Every write may call it.
+func (m *maintenance) needsTrimming() bool {
+	isNearlyFull := m.lowOnSpace() || m.quota.DiskNearWarning()
+	return isNearlyFull && m.trimmableBytes() > 0
 }
 
 // trimLongestTail starts truncating a segment. Call it only if needsTrimming is true.
 func (m *maintenance) trimLongestTail() {
-	g, _ := m.log.findTails()
+	g := m.log.findLongestTail()
+	m.log.tails -= g.tailBytes()
 	g.size = g.end // also after an error, which may follow a successful truncation
 	name, size := m.log.pool.name(g.generation), g.size
 	m.task.start(func() func() {

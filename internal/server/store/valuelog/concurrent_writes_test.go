@@ -66,10 +66,10 @@ func TestWritesDuringSync(t *testing.T) {
 			write()
 		}
 		for range 10 {
-			checkCut(t, &cut{"after the sync", crashfs.Scatter(c.mem, "volume", 1+c.rng.IntN(3), c.rng), synced}, true, history)
+			checkCut(t, &cut{"after the sync", crashfs.Scatter(c.mem, "volume", 1+c.rng.IntN(3), c.rng), synced}, true, history, ampleSpace)
 		}
 		require.Success(t)(s.Sync())
-		checkCut(t, &cut{"after the next sync", crashfs.Synced(c.mem), s.LSN()}, true, history)
+		checkCut(t, &cut{"after the next sync", crashfs.Synced(c.mem), s.LSN()}, true, history, ampleSpace)
 	}
 }
 
@@ -119,7 +119,7 @@ func TestWritesDuringCheckpoint(t *testing.T) {
 			synced, err := s.Sync()
 			require.NoError(t, err)
 			history := map[replica.LSN]storetest.State{synced: storetest.Check(t, s)}
-			checkCut(t, &cut{fmt.Sprint("after write ", i), crashfs.Synced(mem), synced}, true, history)
+			checkCut(t, &cut{fmt.Sprint("after write ", i), crashfs.Synced(mem), synced}, true, history, ampleSpace)
 		}
 	}
 }

@@ -3,6 +3,7 @@
 package valuelog_test
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
@@ -46,14 +47,52 @@ func (c *crashRecorder) MaybeError(op errorfs.Op) error {
 	if !c.armed || op.Kind.ReadOrWrite() != errorfs.OpIsWrite || op.Kind == errorfs.OpFileClose {
 		return nil
 	}
-	name := fmt.Sprintf("cut %d, before operation %d on %s", len(c.cuts), op.Kind, op.Path)
+	c.addCut(fmt.Sprintf("before operation %d on %s", op.Kind, op.Path))
+	return nil
+}
+
+// addCut records a power loss, and returns the files that survive it.
+func (c *crashRecorder) addCut(when string) *vfs.MemFS {
+	name := fmt.Sprintf("cut %d, %s", len(c.cuts), when)
 	left := crashfs.Synced(c.mem)
 	if len(c.cuts)%3 > 0 {
 		left = crashfs.Scatter(c.mem, "volume", 1+c.rng.IntN(3), c.rng)
 	}
 	c.cuts = append(c.cuts, cut{what: name, fs: left, synced: c.synced})
-	return nil
+	return left
 }
+
+// truncate shortens a file. It also records a power loss that the new length survives, unlike the unsynced data.
+func (c *crashRecorder) truncate(name string, size int64) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	left := c.addCut(name + duringTruncation)
+	return errors.Join(truncateFile(left, name, size), truncateFile(c.mem, name, size))
+}
+
+const duringTruncation = " is being truncated"
+
+// fillingDisk is a file system of 1 GiB that can truncate files, and whose free space the test sets.
+type fillingDisk struct {
+	vfs.FS
+	free     uint64
+	truncate func(name string, size int64) error
+}
+
+// The levels of free space on a fillingDisk.
+const (
+	ampleSpace   = 512 << 20
+	warningSpace = 160 << 20 // the store trims segments
+	scarceSpace  = 100 << 20 // the store also reclaims all garbage
+)
+
+// GetDiskUsage implements vfs.FS.
+func (d *fillingDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	return vfs.DiskUsage{AvailBytes: d.free, TotalBytes: 1 << 30}, nil
+}
+
+// Truncate implements hostfs.Truncater.
+func (d *fillingDisk) Truncate(name string, size int64) error { return d.truncate(name, size) }
 
 func (c *crashRecorder) String() string { return "cutter" }
 
@@ -79,7 +118,7 @@ func TestCrashes(t *testing.T) {
 }
 
 // TestPowerCutInside simulates a power loss before every file or directory change, including those of
-// checkpoints, compaction, and segment creation and recycling.
+// checkpoints, compaction, and segment creation, trimming and recycling. With even seeds, the disk becomes nearly full.
 func TestPowerCutInside(t *testing.T) {
 	for seed := range require.Seeds(t, uint64(5)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { powerCutInside(t, seed) })
@@ -103,14 +142,15 @@ func drawBatch(rng *rand.Rand, keys int, version uint64) (batch []replica.Write)
 
 func powerCutInside(t *testing.T, seed uint64) {
 	c, fs := newCrashRecorder(seed)
-	s := open(t, fs)
+	disk, fills := &fillingDisk{FS: fs, free: ampleSpace, truncate: c.truncate}, seed%2 == 0
+	s := open(t, disk)
 	opened, checked := len(c.cuts), 0
 	history := map[replica.LSN]storetest.State{}
 	keep := func() {
 		state := storetest.Check(t, s)
 		history[state.LSN] = state
 		for ; checked < len(c.cuts); checked++ { // at once, because each cut holds a copy of the volume
-			checkCut(t, &c.cuts[checked], checked >= opened, history)
+			checkCut(t, &c.cuts[checked], checked >= opened, history, disk.free)
 			c.cuts[checked].fs = nil
 		}
 	}
@@ -118,6 +158,10 @@ func powerCutInside(t *testing.T, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 3))
 	var burst, keys int
 	for i := range uint64(100) {
+		if fills && i >= 60 && i%10 == 0 {
+			disk.free = []uint64{warningSpace, scarceSpace}[i/10%2]
+			s.Capacity() // polls the disk
+		}
 		if burst == 0 {
 			burst, keys = draw.Burst(rng, poolBatches), 1+rng.IntN(30)
 		}
@@ -145,19 +189,29 @@ func powerCutInside(t *testing.T, seed uint64) {
 	if !require.IsFullScale(t) {
 		return
 	}
-	for _, of := range []string{"volume/heads.new", "volume/0000000001.log", "volume/0000000020.log"} {
+	wanted := []string{"volume/heads.new", "volume/0000000001.log", "volume/0000000020.log"}
+	if fills {
+		wanted = append(wanted, duringTruncation)
+	}
+	for _, of := range wanted {
 		if !slices.ContainsFunc(c.cuts, func(c cut) bool { return strings.HasSuffix(c.what, of) }) {
-			t.Errorf("%d cuts, and none before a change of %s: too few to prove anything", len(c.cuts), of)
+			t.Errorf("%d cuts, and none ends with %q: too few to prove anything", len(c.cuts), of)
 		}
 	}
 }
 
 // checkCut recovers a volume after a power loss. It must have a state of the history, identity included,
 // unless the power failed before the first Open had returned.
-func checkCut(t *testing.T, c *cut, opened bool, history map[replica.LSN]storetest.State) {
-	for range 2 { // the second Open sees the result of the first recovery
-		s := open(t, c.fs)
+func checkCut(t *testing.T, c *cut, opened bool, history map[replica.LSN]storetest.State, free uint64) {
+	truncate := func(name string, size int64) error { return truncateFile(c.fs, name, size) }
+	for round := range 2 { // the second Open sees the result of the first recovery, and of the trimming after it
+		s := open(t, &fillingDisk{FS: c.fs, free: free, truncate: truncate})
 		state := storetest.Check(t, s)
+		if round == 0 && free < ampleSpace {
+			for range 4 {
+				s.Maintain()
+			}
+		}
 		if err := s.Close(); err != nil {
 			t.Fatalf("%s: %v", c.what, err)
 		}

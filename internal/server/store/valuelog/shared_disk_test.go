@@ -43,11 +43,16 @@ func (d *sharedDisk) Rename(from, to string) error {
 	return d.MemFS.Rename(from, to)
 }
 
-// Truncate implements hostfs.Truncater. A MemFS cannot shorten a file, so the name gets a new one. Open handles keep
-// the old content, which suffices for a file that is only read.
+// Truncate implements hostfs.Truncater.
 func (d *sharedDisk) Truncate(name string, size int64) error {
 	d.used -= d.length(name) - size
-	return crashfs.Replace(d.MemFS, d.PathDir(name), name, crashfs.Content(d.MemFS, name)[:size])
+	return truncateFile(d.MemFS, name, size)
+}
+
+// truncateFile durably shortens a file. A MemFS cannot do that, so the name gets a new file. Open handles keep the old
+// content, which suffices for a file that is only read.
+func truncateFile(mem *vfs.MemFS, name string, size int64) error {
+	return crashfs.Replace(mem, mem.PathDir(name), name, crashfs.Content(mem, name)[:size])
 }
 
 // Link implements vfs.FS.

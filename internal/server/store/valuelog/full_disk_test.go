@@ -210,6 +210,26 @@ func TestDiskFilledByOthers(t *testing.T) {
 	d.awaitCapacity()
 }
 
+// Trimmed segments are recycled for overwrites and deletes, while other processes take every byte that is freed.
+func TestTrimmedSegmentsServeAFullDisk(t *testing.T) {
+	t.Parallel()
+	const size = 4 << 20
+	for _, length := range []int{6000, 17_000, 30_000, 40_000} {
+		t.Run(fmt.Sprint(length), func(t *testing.T) {
+			d := newFullDisk(t, size)
+			for ; d.disk.free() > size/10 && d.set(d.keys, length) == wire.Applied; d.keys++ {
+			}
+			d.disk.before = func(int64) { d.fillDisk() }
+			for i := range 100 {
+				d.fillDisk()
+				d.store.Capacity()
+				require.Equal(t, d.set(i*7919%d.keys, length), wire.Applied)
+			}
+			d.deleteKeys(100)
+		})
+	}
+}
+
 // lowSpaceFS reports a nearly full disk, on which recovery continues in the last segment.
 type lowSpaceFS struct{ *vfs.MemFS }
 

@@ -10,14 +10,18 @@ import "github.com/distributedstorage/ds/internal/sys/hostfs"
 // toleratedTailDivisor sets the fraction of a segment that may stay unused. Compaction leaves up to that much.
 const toleratedTailDivisor = minFramesPerSegment
 
-// tailBytes returns the length of the segment's unused end, or 0 if that is tolerated. Recovery does not read the
+// keptTailBytes stay after the last frame. The log reserves more for a frame than it writes, so a recycled file
+// without this margin would hold one value fewer than before, and compaction on a full disk would lose space.
+const keptTailBytes = 512
+
+// tailBytes returns the bytes to trim from the segment, or 0 if its tail is tolerated. Recovery does not read the
 // segments before the checkpoint, so their tails count as garbage, which compaction reclaims.
 func (s *segment) tailBytes() int64 {
 	unused := s.size - s.end
 	if unused <= s.size/toleratedTailDivisor {
 		return 0
 	}
-	return unused
+	return max(0, unused-keptTailBytes)
 }
 
 // findLongestTail returns the segment, other than the active one, with the longest tail.
@@ -48,7 +52,7 @@ func (m *maintenance) needsTrimming() bool {
 func (m *maintenance) trimLongestTail() {
 	g := m.log.findLongestTail()
 	m.log.tails -= g.tailBytes()
-	g.size = g.end // also after an error, which may follow a successful truncation
+	g.size -= g.tailBytes() // also after an error, which may follow a successful truncation
 	name, size := m.log.pool.name(g.generation), g.size
 	m.task.start(func() func() {
 		_, err := m.Sync() // otherwise the sync in Truncate could consume a write error of the log

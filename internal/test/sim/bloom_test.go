@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -12,9 +11,8 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
-
-var filterSeeds = flag.Uint64("filters", 10, "number of seeds of TestFiltersDenyNoAcknowledgedItem")
 
 const filterKey = "filter"
 
@@ -43,7 +41,7 @@ type filterStats struct{ found, interrupted, refused, filled, saturated int }
 // additions, pages are lost with all replicas, and salvages are interrupted.
 func TestFiltersDenyNoAcknowledgedItem(t *testing.T) {
 	var stats filterStats
-	for seed := range *filterSeeds {
+	for seed := range require.Seeds(t, uint64(10)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			x := newFilterWorld(t, seed, &stats)
 			defer x.Close()
@@ -59,7 +57,7 @@ func TestFiltersDenyNoAcknowledgedItem(t *testing.T) {
 		})
 	}
 	t.Logf("%+v", stats)
-	if min(stats.found, stats.interrupted, stats.refused, stats.filled, stats.saturated) == 0 {
+	if require.IsFullScale(t) && min(stats.found, stats.interrupted, stats.refused, stats.filled, stats.saturated) == 0 {
 		t.Errorf("the seeds miss a state: %+v", stats)
 	}
 }

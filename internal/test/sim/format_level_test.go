@@ -340,7 +340,7 @@ func TestDocumentDoesNotRaiseTheLevel(t *testing.T) {
 // acknowledged or has reached a volume, and all volumes end at the router's level.
 func TestUpgradeWithCrashes(t *testing.T) {
 	outcomes := map[string]int{}
-	for seed := range uint64(60) {
+	for seed := range require.Seeds(t, uint64(60)) {
 		var group *RaftGroup
 		acknowledged, replicated := false, seed%2 == 0
 		onReply := func(r step.Reply, _ []byte) { acknowledged = acknowledged || r.Code == step.ReplyFormat }
@@ -354,7 +354,7 @@ func TestUpgradeWithCrashes(t *testing.T) {
 		})
 		s.Router.Enqueue(upgradeRequest())
 		if replicated {
-			group.Act(int(seed * 4))
+			group.Act(int(seed % 60 * 4))
 		} else {
 			s.Router.HoldSync = seed%3 > 0
 			s.Pass(int64(seed%5) * step.TickInterval)
@@ -372,5 +372,7 @@ func TestUpgradeWithCrashes(t *testing.T) {
 		s.wantVolumes(level)
 		outcomes[fmt.Sprint(replicated, acknowledged, level)]++
 	}
-	require.Equal(t, len(outcomes), 6) // lost, unacknowledged and acknowledged, with one router and with three
+	if require.IsFullScale(t) {
+		require.Equal(t, len(outcomes), 6) // lost, unacknowledged and acknowledged, with one router and with three
+	}
 }

@@ -83,7 +83,7 @@ func (m *listingMeter) requirePage(keys command.KeyRange, reply step.Reply, name
 func TestBlockedRangesReturnExactPages(t *testing.T) {
 	for name, block := range rangeBlockers {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(6) {
+			for seed := range require.Seeds(t, uint64(6)) {
 				rng := rand.New(rand.NewPCG(seed, 0))
 				m := newListingMeter(t, 1, (*World).keepOldRouter)
 				live := append(drawCrowdedKeys(rng, 60), "key:0")

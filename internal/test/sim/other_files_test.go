@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -12,8 +11,6 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
-
-var otherFilesSeeds = flag.Uint64("other-files", 12, "number of seeds of TestOtherFilesModel")
 
 const (
 	recordBytes = 1000 // of a key of smallCache, on its disk
@@ -35,7 +32,7 @@ func (s *smallCache) leaveRoom(keys int64) {
 // Clients write, another program's files grow and vanish, and processes restart. The server never loses the size
 // that it has reached, and it accepts all writes while it has the disk to itself.
 func TestOtherFilesModel(t *testing.T) {
-	for seed := range *otherFilesSeeds {
+	for seed := range require.Seeds(t, uint64(12)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			random := rand.New(rand.NewPCG(seed, 0))

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -14,8 +13,6 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
-
-var hiccupSeeds = flag.Uint64("hiccups", 60, "number of seeds of TestHiccupsCauseNoError")
 
 // newPatientHarness returns a store with the default timeouts, in which every read asks the servers.
 func newPatientHarness(t *testing.T, servers, duplication int, change func(*step.Config)) *harness {
@@ -84,7 +81,7 @@ var hiccupCommands = []string{
 // Any processes pause, or their disks stall, for up to three seconds each, at the same time or one after another.
 func TestHiccupsCauseNoError(t *testing.T) {
 	t.Parallel()
-	for seed := range *hiccupSeeds {
+	for seed := range require.Seeds(t, uint64(60)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { runHiccups(t, rand.New(rand.NewPCG(seed, 1))) })
 	}
 }

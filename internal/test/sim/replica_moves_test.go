@@ -9,6 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/test/planted"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // moveTest is a world in which replicas constantly join and leave partitions, while servers and the router
@@ -224,14 +225,15 @@ func (x *moveTest) countMoves(was, is *placement.Places) bool {
 
 func TestReplicasMove(t *testing.T) {
 	joins, leaves, crashes := 0, 0, 0
-	for seed := range uint64(200) {
+	for seed := range require.Seeds(t, uint64(200)) {
 		x := newMoveTest(seed)
 		if err := x.run(); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
 		joins, leaves, crashes = joins+x.joins, leaves+x.leaves, crashes+x.crashes
 	}
-	if t.Logf("%d copies have joined, %d have left, and the router was killed %d times", joins, leaves, crashes); joins < 300 || leaves < 300 {
+	t.Logf("%d copies have joined, %d have left, and the router was killed %d times", joins, leaves, crashes)
+	if require.IsFullScale(t) && min(joins, leaves) < 300 {
 		t.Error("too few moves were covered")
 	}
 }

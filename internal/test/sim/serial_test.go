@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"flag"
 	"fmt"
 	"math"
 	"slices"
@@ -9,9 +8,8 @@ import (
 
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
-
-var serialFactor = flag.Int("histories", 1, "multiplies the trials of TestRepliesMatchASerialOrder")
 
 // serialMix is a set of clients that meet in one mechanism. serial_language_test.go has the notation.
 type serialMix struct {
@@ -204,10 +202,11 @@ func TestRepliesMatchASerialOrder(t *testing.T) {
 	var waits memoryWaits
 	skippedWorlds, abandonedCalls, raisedWithHints := 0, 0, false
 	for _, mix := range serialMixes {
-		skippedWorlds += mix.worlds * *serialFactor
+		worlds := require.Seeds(t, mix.worlds)
+		skippedWorlds += worlds
 		t.Run(mix.name, func(t *testing.T) {
 			failures := 0
-			for seed := 0; seed < mix.worlds**serialFactor && failures < 3; seed++ {
+			for seed := 0; seed < worlds && failures < 3; seed++ {
 				passed := t.Run(fmt.Sprint(seed), func(t *testing.T) {
 					w := newSerialWorld(t, &mix, seed)
 					defer w.Close()
@@ -226,7 +225,7 @@ func TestRepliesMatchASerialOrder(t *testing.T) {
 			}
 		})
 	}
-	if skippedWorlds == 0 {
+	if skippedWorlds == 0 && require.IsFullScale(t) {
 		sent.requireAll(t)
 		waits.requireAll(t)
 		if abandonedCalls == 0 {

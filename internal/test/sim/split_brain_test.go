@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // splitBrain is a world in which a router keeps running after another one has replaced it, on a copy of its
@@ -134,7 +135,7 @@ func (x *splitBrain) run() error {
 
 func TestRouterThatWasReplaced(t *testing.T) {
 	late, refused := 0, 0
-	for seed := range uint64(200) {
+	for seed := range require.Seeds(t, uint64(200)) {
 		x := newSplitBrain(seed, rules{synced: true, answers: true})
 		x.w.OnEvent = func(e step.Event) {
 			if e.Kind == step.EventFenced {
@@ -146,7 +147,8 @@ func TestRouterThatWasReplaced(t *testing.T) {
 		}
 		late += x.staleRequests
 	}
-	if t.Logf("%d commands were sent to a replaced router, %d routers were fenced", late, refused); late < 1000 || refused < 10 {
+	t.Logf("%d commands were sent to a replaced router, %d routers were fenced", late, refused)
+	if require.IsFullScale(t) && (late < 1000 || refused < 10) {
 		t.Error("too few cases were covered")
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command/script"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // submit sends a request as a new client, and returns its tag.
@@ -72,7 +73,7 @@ func drawSwapRequest(s *harness, rng *rand.Rand) (step.Input, func(*swapModel) s
 // delayed and killed. Every reply must be that of a serial run in the order of arrival. Then a last swap is
 // interrupted by a crash, or the router's volume is lost.
 func TestSwapsAndFlushesKeepTheirTurn(t *testing.T) {
-	for seed := range uint64(40) {
+	for seed := range require.Seeds(t, uint64(40)) {
 		s, rng := newHarness(t, nil), rand.New(rand.NewPCG(seed, 0))
 		var model swapModel
 		want := map[uint64]string{}

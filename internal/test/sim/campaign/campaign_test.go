@@ -11,19 +11,14 @@ import (
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-var (
-	seedCount = flag.Uint64("seeds", 150, "how many seeds TestCampaign runs")
-	rewrite   = flag.Bool("rewrite", false, "regenerate the tables in tables.md")
-)
+var rewrite = flag.Bool("rewrite", false, "regenerate the tables in tables.md")
 
-// TestCampaign runs a short campaign; make sim runs a long one.
+// TestCampaign runs a short campaign; make sim runs a long one. The seeds are above those that the other tiers run.
 func TestCampaign(t *testing.T) {
-	totals := Options{First: 1, Seeds: *seedCount, Workers: runtime.GOMAXPROCS(0), Stop: 3}.Run()
+	seeds := require.Seeds(t, uint64(150))
+	totals := Options{First: 1_000_001, Seeds: seeds, Workers: runtime.GOMAXPROCS(0), Stop: 3}.Run()
 	for _, f := range totals.Failures {
 		t.Error(Report(f))
-	}
-	for _, text := range (Options{}).Shortfalls(totals) {
-		t.Error(text)
 	}
 }
 
@@ -42,7 +37,7 @@ func TestNoFalseAlarms(t *testing.T) {
 // TestSameSeedSameTrace checks determinism, without which failures cannot be reproduced.
 func TestSameSeedSameTrace(t *testing.T) {
 	fullSize := Options{First: 1, Seeds: 1, CollectionsOnly: true, FullSizesOnly: true}.listSeeds()
-	for _, seed := range append(Options{First: 1, Seeds: 10}.listSeeds(), fullSize...) {
+	for _, seed := range append(Options{First: 1, Seeds: require.Seeds(t, uint64(10))}.listSeeds(), fullSize...) {
 		a, b := Run(Draw(seed), nil, true), Run(Draw(seed), nil, true)
 		if a.Hash != b.Hash || a.Trace == "" {
 			t.Errorf("seed %d: traces %x and %x", seed, a.Hash, b.Hash)

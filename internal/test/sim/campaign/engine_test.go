@@ -3,6 +3,8 @@ package campaign
 import (
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // seedsWith returns the first n seeds whose plans match.
@@ -15,8 +17,8 @@ func seedsWith(n int, match func(*Plan) bool) (seeds []uint64) {
 	return seeds
 }
 
-// checkDeterministic checks that each seed gives the same trace twice, and that some seed reaches each of
-// the given states.
+// checkDeterministic checks that each seed gives the same trace twice, and, at full scale, that some seed reaches
+// each of the given states.
 func checkDeterministic(t *testing.T, seeds []uint64, reached ...state) {
 	t.Helper()
 	seen := [states]uint32{}
@@ -33,7 +35,7 @@ func checkDeterministic(t *testing.T, seeds []uint64, reached ...state) {
 		}
 	}
 	for _, s := range reached {
-		if seen[s] == 0 {
+		if seen[s] == 0 && require.IsFullScale(t) {
 			t.Errorf("never reached: %s", StateNames[s])
 		}
 	}
@@ -41,13 +43,13 @@ func checkDeterministic(t *testing.T, seeds []uint64, reached ...state) {
 
 // TestSameSeedSameTraceDurable checks that runs with the production server engine are deterministic.
 func TestSameSeedSameTraceDurable(t *testing.T) {
-	checkDeterministic(t, seedsWith(50, func(p *Plan) bool { return p.Engine == engineDurable }),
+	checkDeterministic(t, seedsWith(require.Seeds(t, 50), func(p *Plan) bool { return p.Engine == engineDurable }),
 		stateCheckpoint, stateSegmentReused, stateCutInside, stateCutOpen, stateTornLog, stateFileCorrupted, stateReadError, stateDamagedRefused, stateDamagedOpened)
 }
 
 // TestSameSeedSameTraceJournal checks that Pebble's background goroutines don't affect the trace.
 func TestSameSeedSameTraceJournal(t *testing.T) {
-	checkDeterministic(t, seedsWith(36, func(p *Plan) bool { return p.Journal == engineDurable }),
+	checkDeterministic(t, seedsWith(require.Seeds(t, 36), func(p *Plan) bool { return p.Journal == engineDurable }),
 		stateJournalCut, stateJournalTorn, stateJournalReopened, stateJournalCached, stateJournalFull)
 }
 

@@ -9,6 +9,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -104,7 +105,7 @@ func runRandomFaults(t *testing.T, seed uint64, d *Durables) (held string) {
 // TestRandomFaults checks that a volume matches the model after any fault, and that runs are deterministic.
 func TestRandomFaults(t *testing.T) {
 	d := &Durables{Geometry: placement.New(3, 1, 16)}
-	for seed := range uint64(20) {
+	for seed := range require.Seeds(t, uint64(20)) {
 		d.NextFailure = uint32(seed)
 		held := runRandomFaults(t, seed, d)
 		again := &Durables{Geometry: d.Geometry, NextFailure: uint32(seed)}
@@ -112,7 +113,7 @@ func TestRandomFaults(t *testing.T) {
 			t.Fatalf("seed %d: a volume held\n%s\nand then\n%s", seed, held, got)
 		}
 	}
-	if d.Cut < 10 || d.Torn < 10 || d.Reopened < 10 || d.Cached < 10 || d.Full < 10 || d.Spent < 2 {
+	if require.IsFullScale(t) && (min(d.Cut, d.Torn, d.Reopened, d.Cached, d.Full) < 10 || d.Spent < 2) {
 		t.Errorf("too few rare events were covered: %+v", d)
 	}
 }

@@ -2,7 +2,6 @@ package oracle
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -14,11 +13,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
-)
-
-var (
-	histories = flag.Uint64("histories", 12_000, "how many random histories TestAgainstPorcupine compares")
-	stream    = flag.Uint64("stream", 1, "the random stream of those histories")
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // TestAgainstPorcupine compares linearize with porcupine on small histories, both valid and invalid. If
@@ -26,8 +21,9 @@ var (
 // or not.
 func TestAgainstPorcupine(t *testing.T) {
 	verdicts := map[verdict]int{}
-	for seed := range *histories {
-		rng, does := rand.New(rand.NewPCG(seed, *stream)), commandMixes
+	histories := require.Seeds(t, uint64(12_000))
+	for seed := range histories {
+		rng, does := rand.New(rand.NewPCG(seed, 1)), commandMixes
 		if seed%3 == 2 {
 			does = headMixes
 		}
@@ -57,7 +53,7 @@ func TestAgainstPorcupine(t *testing.T) {
 		}
 		verdicts[got]++
 	}
-	if few := int(*histories / 24); verdicts[linearizable] < few || verdicts[notLinearizable] < few {
+	if require.IsFullScale(t) && min(verdicts[linearizable], verdicts[notLinearizable]) < int(histories/24) {
 		t.Errorf("one-sided histories prove little: %v", verdicts)
 	}
 }

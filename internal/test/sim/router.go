@@ -193,9 +193,7 @@ func (r *Router) Step(in ...step.Input) {
 		in = r.w.Feed.AppendRequest(r, slices.Clip(in))
 	}
 	for _, indexer := range r.w.Indexers {
-		if !r.w.IndexersPaused {
-			in = indexer.AppendRequest(r, slices.Clip(in))
-		}
+		in = indexer.AppendRequest(r, slices.Clip(in))
 	}
 	if r.w.OnInputs != nil {
 		r.w.OnInputs(in)

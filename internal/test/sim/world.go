@@ -49,7 +49,6 @@ type World struct {
 	Disks           DiskObserver // optional
 	Feed            FeedClient   // optional
 	Indexers        []FeedClient // the readers of DS CHANGES, which act after Feed
-	IndexersPaused  bool         // they send no requests
 	Libraries       []string     // see step.Effects
 	// Optional hooks. OnEvent gets each event of the core. OnApplied and OnRecord get a server's responses
 	// to writes and to reads.

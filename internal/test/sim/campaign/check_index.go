@@ -19,13 +19,25 @@ func hasIndex(seed uint64) bool {
 	return hasFeed(seed) && rand.NewPCG(seed, 0x1dec).Uint64()%indexOneIn == 0
 }
 
+// maxIndexReaders is the most readers of one store.
+const maxIndexReaders = 2
+
+// widenLanesForIndex adds room for one listing of each reader to a lane that those would fill. Such a request carries
+// a set of partitions, and a lane of production holds more of them than it may have requests.
+func (p *Params) widenLanesForIndex() {
+	const listingBytes = maxIndexReaders * (wire.HeaderSize + kv.Partitions/8)
+	if hasIndex(p.Seed) && p.Config.LaneBytes <= listingBytes {
+		p.Config.LaneBytes += listingBytes
+	}
+}
+
 // addIndexReaders adds one or two readers to the store and one to its standby, if the seed has them.
 func (r *run) addIndexReaders() {
 	if !hasIndex(r.p.Seed) {
 		return
 	}
 	rng := r.p.stream(0x1de0)
-	for i := range uint64(pick(rng, 1, 1, 2)) {
+	for i := range uint64(pick(rng, 1, 1, maxIndexReaders)) {
 		checker := &indexChecker{feedChecker: r.feed.feedChecker, collections: r.collections}
 		r.indexes = append(r.indexes, newIndexReader(r.env, r.w, checker, r.p.stream(0x1de1+i)))
 	}

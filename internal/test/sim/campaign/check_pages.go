@@ -238,8 +238,6 @@ func (pc *pageChecker) await(hl *healer, problem string, holds func() bool) {
 // is lost, or a fault may have damaged the key's only replica.
 func (pc *pageChecker) readKeys(hl *healer, h *collectionHistory) {
 	cw := pc.workload
-	pc.w.IndexersPaused = !pc.p.hasHighLimits() // their listings would fill a tiny lane
-	defer func() { pc.w.IndexersPaused = false }()
 	retried := false
 	var read func(oracle.Statement) string
 	read = func(s oracle.Statement) (answer string) {

@@ -103,6 +103,7 @@ func drawParams(seed uint64, rng *rand.Rand) *Params {
 	p.drawFullSizes()
 	p.drawSlowReaders()
 	p.drawStandby()
+	p.widenLanesForIndex()
 	return p
 }
 

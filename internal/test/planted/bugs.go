@@ -47,6 +47,7 @@ var Bugs = []Info{
 	{"RoomKept", ruleHeld, "a failed operation does not release the memory reserved for a large value", 0},
 	{"BusyAfterSend", ruleNothing, "the router reports a write as not applied (such as BUSY) after it has sent the write", 10},
 	{"BusyWhileOwed", ruleRefusals, "the router refuses every second command other than GET with BUSY while any hint exists", 0},
+	{"LeaderBusy", ruleRefusals, "the leader of three routers refuses every eighth transaction with BUSY", 0},
 	{"RecordNotKept", ruleBuffered, "the journal stores a hint without its value, even if no replica has the value", 0},
 	{"EntryDropped", ruleJournalBudget, "the router drops a hint without a value once one replica acknowledges it, although others lack the record", 10},
 	{"RottenRowStays", ruleJournalBudget, "the journal keeps a value that hint replay has found corrupt", 0},

@@ -13,7 +13,8 @@
 //   - A key whose only up-to-date replica is corrupt gets the error ROTTEN until a client overwrites it, and the
 //     store does not converge. The campaign never corrupts the last intact replica of a value.
 //   - The checks of deadlines and refusals trust the router's view of whether it serves, and of which servers are
-//     connected, slow or dirty. Only the campaign's floors limit how many calls that exempts.
+//     connected, slow or dirty. Only the campaign's floors limit how many calls that exempts. Transactions and
+//     commands on collections have a deadline only in the calm phase, which has the default budget for transactions.
 //   - A read that returns a later write of its own client would pass the oracle. The core keeps the order of a
 //     key's commands.
 //   - The campaign's scripts have at most 32 keys. It checks that BUSY has a reason, but not that it is prompt,
@@ -31,8 +32,8 @@
 //     later information, and the power fails before another server has connected. No known seed does this.
 //   - With three routers, the real journal only mirrors a model of each disk, and has no torn writes or disk
 //     errors. The step from a group to --alone --adopt is not simulated. No reply has a deadline, except in
-//     the liveness checks. The transport between routers is a model; the real one and the client proxy are
-//     tested with real processes.
+//     the liveness checks and the calm phase. The transport between routers is a model; the real one and the client
+//     proxy are tested with real processes.
 //   - The liveness checks of three routers first close the links of servers that are in a handshake. Such a
 //     server waits 20 s for a leader that is paused just then. All servers reach all routers during a check.
 //   - A standby follows a model of the archiver: segments, handovers and function libraries are tested in

@@ -255,24 +255,29 @@ func (x *RaftGroup) settleMembers() (moved bool) {
 
 // settle implements World.Settle.
 func (x *RaftGroup) settle() {
-	for moved, rounds := true, 0; moved; rounds++ {
+	for rounds := 0; x.runRound(); rounds++ {
 		if rounds > maxRounds {
 			panic("sim: the world does not settle")
 		}
-		moved = x.settleMembers()
-		for _, s := range x.World.Servers {
-			moved = s.link == 0 && x.dial(s) || moved
-			if s.link != 0 && x.reaches(s, s.router) {
-				x.World.As(s.router, func() {
-					moved = s.sendLargeFrames() || moved
-					moved = s.receive() || moved
-					moved = s.Sync() || moved
-					moved = s.deliver() || moved
-				})
-			}
-		}
 	}
 	x.selectRouter()
+}
+
+// runRound runs one round of settle, and reports whether anything happened.
+func (x *RaftGroup) runRound() (moved bool) {
+	moved = x.settleMembers()
+	for _, s := range x.World.Servers {
+		moved = s.link == 0 && x.dial(s) || moved
+		if s.link != 0 && x.reaches(s, s.router) {
+			x.World.As(s.router, func() {
+				moved = s.sendLargeFrames() || moved
+				moved = s.receive() || moved
+				moved = s.Sync() || moved
+				moved = s.deliver() || moved
+			})
+		}
+	}
+	return moved
 }
 
 // StartMembers starts the members that are down, and empties the volumes that the group has refused, as an

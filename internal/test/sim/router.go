@@ -180,6 +180,9 @@ func (r *Router) Snapshot() (restore func(*Router)) {
 	return func(to *Router) { to.volume, to.volumeNumber = volume.Snapshot(), volumes }
 }
 
+// UseDefaultLimits raises the running core's limits on requests, lanes and transactions to those of production.
+func (r *Router) UseDefaultLimits() { r.core.UseDefaultLimits() }
+
 // Up reports whether the router runs and serves.
 func (r *Router) Up() bool { return r.core != nil && r.core.Serving() }
 

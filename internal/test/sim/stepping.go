@@ -9,7 +9,17 @@ func (w *World) SettlePartly(rounds int) {
 		w.group.Act(rounds * 20)
 		return
 	}
-	for ; rounds > 0 && w.runRound(); rounds-- {
+	w.RunRounds(rounds)
+}
+
+// RunRounds runs at most so many of the rounds of Settle. No clock advances, also with three routers.
+func (w *World) RunRounds(rounds int) {
+	runRound := w.runRound
+	if w.group != nil {
+		runRound = w.group.runRound
+		defer w.group.selectRouter()
+	}
+	for ; rounds > 0 && runRound(); rounds-- {
 	}
 }
 

@@ -48,7 +48,7 @@ func (la *lossAllowance) allowLoss(change func()) {
 		if la.hint(k).Head.Newer(left) {
 			// An older journal can refer to a record whose value it has released, and which was deleted and
 			// garbage-collected since. The router cannot know that, and reports the record as lost.
-			la.excuseLoss(k, left)
+			la.excuseLoss(excusedRouterDisk, k, left)
 		}
 		gone := had[i].Kind == kv.Tombstone && !left.Exists()
 		if _, already := la.survivors[i]; already || had[i].Newer(left) && !gone {
@@ -61,10 +61,11 @@ func (la *lossAllowance) allowLoss(change func()) {
 				// So the adoption may drop the journal's stale value.
 				la.survivors[i] = la.model.newestOnServers(k)
 			}
-			la.excuseLoss(k, had[i])
+			la.excuseLoss(excusedRouterDisk, k, had[i])
 			la.cover(stateOnlyInJournal)
 		} else if left.Kind == kv.Live && left.Newer(had[i]) && !collected[i].Exists() {
 			la.survivors[i] = kv.Head{} // only wiped volumes knew of the delete, so the older journal revives the key
+			la.countExcuse(excusedRouterDisk)
 		}
 	}
 }
@@ -134,6 +135,7 @@ func (la *lossAllowance) allowLeftovers(givenUp uint64) {
 				c.In.Flags, c.In.N = command.PXAT, h.Expiry
 			}
 			la.calls.history.Calls = append(la.calls.history.Calls, c)
+			la.countExcuse(excusedLeftovers)
 			la.tracef("only a former replica has a record: %s", c)
 		}
 	}

@@ -79,6 +79,7 @@ func (fc *feedChecker) checkOrder(s sim.Segment) {
 			continue
 		}
 		if slices.Contains(fc.revived, keyVersion{r.DB, name.Key, r.Head.Version}) {
+			fc.countExcuse(excusedRollback)
 			continue
 		}
 		if r.Head.Kind == kv.Tombstone && !s.Shows(r.DB, newest.Head) {

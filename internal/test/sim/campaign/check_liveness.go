@@ -15,8 +15,12 @@ import (
 // slackMillis is the time that a reply may take beyond the deadlines, for ticks and link latency.
 const slackMillis = 200
 
+// replyMillis returns the time within which a call must have its reply if it meets no fault.
+func (p *Params) replyMillis() int64 { return 2*p.Config.DeadlineMillis + slackMillis }
+
 // livenessChecker checks that calls get timely replies, and errors only for a valid reason, while the
-// router and their servers are healthy.
+// router and their servers are healthy. Three routers never count as healthy, because their clocks drift freely
+// between the steps: calmPhase judges them.
 type livenessChecker struct {
 	*env
 	calls   *callLog
@@ -63,8 +67,11 @@ func (lc *livenessChecker) onCall(c *oracle.Call) {
 
 // onReply checks the latency and the error of a completed call, and counts the states that it shows.
 func (lc *livenessChecker) onReply(c *oracle.Call) {
-	lc.checkTimely(c)
-	lc.checkRefusal(c)
+	judgedDeadline := lc.checkTimely(c)
+	judgedRefusal := lc.checkRefusal(c)
+	if judgedDeadline && judgedRefusal {
+		lc.countLiveReply()
+	}
 	switch {
 	case c.Unknown:
 		lc.cover(stateUnknown)
@@ -88,18 +95,46 @@ func (lc *livenessChecker) withinHardLimit(c *oracle.Call) bool {
 	cfg := &lc.p.Config
 	timeout := max(cfg.DeadlineMillis, cfg.AwayMillis)
 	limit := 3*(cfg.DeadlineMillis+cfg.AwayMillis) + int64(c.Ahead)*timeout + slackMillis
+	if lc.now()-c.At <= limit || lc.unhealthyAt[len(lc.w.Servers)] >= c.At || lc.blockedAt >= c.At {
+		return true
+	}
+	lc.countExcuse(excusedPatience)
 	patience := int64(3+c.Ahead) * max(0, cfg.PatienceMillis-timeout)
-	excused := min(patience, max(0, lc.lastStranded(c)-c.At))
-	return lc.now()-c.At <= limit+excused || lc.unhealthyAt[len(lc.w.Servers)] >= c.At || lc.blockedAt >= c.At
+	return lc.now()-c.At <= limit+min(patience, lc.lastStranded(c)-c.At)
 }
 
-// lastStranded returns when the call may last have needed an unhealthy server, in ms.
+// lastStranded returns when the call may last have needed an unhealthy server, in ms. At the gate or behind a move, it
+// may have waited for requests on any key. Otherwise only its own keys count, and a flush needs no server.
 func (lc *livenessChecker) lastStranded(c *oracle.Call) int64 {
-	needsOtherKeys := c.Key == oracle.AllKeys || c.In.Op != step.OpCommand || lc.gatedAt >= c.At || lc.movedAt >= c.At
-	if needsOtherKeys {
+	switch {
+	case lc.gatedAt >= c.At || lc.movedAt >= c.At:
 		return slices.Max(lc.unhealthyAt)
+	case c.Key == oracle.AllKeys:
+		return never
+	case c.In.Op == step.OpCommand:
+		return lc.strandedAt[c.Key]
 	}
-	return lc.strandedAt[c.Key]
+	last := int64(never)
+	for p := range kv.Partition(kv.Partitions) {
+		if !listsPartition(c, p) {
+			continue
+		}
+		for _, n := range lc.w.Holders(p) {
+			last = max(last, lc.unhealthyAt[n])
+		}
+	}
+	return last
+}
+
+// listsPartition reports whether a listing or a count covers a partition.
+func listsPartition(c *oracle.Call, p kv.Partition) bool {
+	switch c.In.Op {
+	case step.OpCount:
+		return wire.HasPartition(c.Partitions, p)
+	case step.OpListRange:
+		return c.In.Hash.Partition() <= p && p <= c.In.Partition
+	}
+	return p == c.In.Partition
 }
 
 // sampleStrandedKeys records the keys that only an unhealthy server may be able to serve.
@@ -131,7 +166,7 @@ func (lc *livenessChecker) checkPending() {
 		lc.sampleStrandedKeys()
 	}
 	now := lc.now()
-	limit := 2*lc.p.Config.DeadlineMillis + slackMillis
+	limit := lc.p.replyMillis()
 	var late *oracle.Call
 	for _, c := range lc.calls.pending {
 		if now-c.At > limit && lc.lastUnhealthy(c) < c.At && (late == nil || c.In.Tag < late.In.Tag) {
@@ -228,13 +263,13 @@ func (lc *livenessChecker) sampleHealth() {
 
 // checkTimely checks a completed call whose router and servers have been healthy since it was sent,
 // regardless of other servers. The reply must meet the deadline, and must not blame a server that was
-// connected throughout.
-func (lc *livenessChecker) checkTimely(c *oracle.Call) {
+// connected throughout. checkTimely reports whether it has judged the call.
+func (lc *livenessChecker) checkTimely(c *oracle.Call) (judged bool) {
 	lc.sampleHealth()
 	if lc.group != nil || c.Key == oracle.AllKeys || !lc.count(judgedDeadlines, lc.lastUnhealthy(c) < c.At) {
-		return
+		return false
 	}
-	if took := lc.now() - c.At; took > 2*lc.p.Config.DeadlineMillis+slackMillis {
+	if took := lc.now() - c.At; took > lc.p.replyMillis() {
 		lc.failf("LIVE", string(c.In.Key), "answered after %d ms, although its servers and the router were healthy: %v", took, c)
 	}
 	if (c.Unknown || c.Fault == fault.NoServer) && c.Linked != 0 && c.Linked == lc.sumLinks(c.Key) {
@@ -243,6 +278,7 @@ func (lc *livenessChecker) checkTimely(c *oracle.Call) {
 	if c.Fault == fault.OK && lc.otherServerUnhealthy(c) {
 		lc.cover(stateServedDuringFault)
 	}
+	return true
 }
 
 // otherServerUnhealthy reports whether a server without a replica of the call's key has been unhealthy

@@ -251,6 +251,7 @@ func (pc *pageChecker) readKeys(hl *healer, h *collectionHistory) {
 		}
 		if c.Unknown && !retried { // a leader whose disk was slow may hand over just after the healing
 			retried = true
+			pc.countExcuse(excusedHandover)
 			return read(s)
 		}
 		if corrupt := h.keysLost && c.reply == fault.Corrupt.Prefix(); !c.lost && !corrupt {

@@ -29,27 +29,44 @@ const contendedCalls = 8
 //   - A long script made all databases wait, in runs with a threshold for BUSY.
 //
 // A router whose journal has failed, or that is not serving, is unhealthy. A server that has just returned
-// does not count as connected throughout.
-func (lc *livenessChecker) checkRefusal(c *oracle.Call) {
+// does not count as connected throughout. checkRefusal reports whether it has judged the call.
+func (lc *livenessChecker) checkRefusal(c *oracle.Call) (judged bool) {
 	if c.Fault == fault.NoSpace {
+		lc.countExcuse(excusedNoSpace)
 		lc.checkNoSpaceRefusal(c)
-		return
+		return true
 	}
-	excused := c.Key == oracle.AllKeys || lc.unhealthySince(c) || c.Linked == 0 || c.Linked != lc.sumLinks(c.Key) ||
-		lc.routerDoubtAt >= c.At || lc.mayBeAtCapacity(c)
-	if lc.group != nil || !lc.count(judgedRefusals, !excused) || !c.NoEffect {
-		return
+	if lc.group != nil {
+		return false
 	}
+	metFault := c.Key == oracle.AllKeys || lc.unhealthySince(c) || c.Linked == 0 || c.Linked != lc.sumLinks(c.Key) ||
+		lc.routerDoubtAt >= c.At
+	judged = !metFault && !lc.mayBeAtCapacity(c)
+	lc.count(judgedRefusals, judged)
+	switch {
+	case !c.NoEffect, metFault:
+	case judged:
+		lc.checkRefusalReason(c)
+	default:
+		lc.countExcuse(excusedLimit)
+	}
+	return judged
+}
+
+// checkRefusalReason checks a rejected call that has met neither a fault nor a limit.
+func (lc *livenessChecker) checkRefusalReason(c *oracle.Call) {
 	switch c.Fault {
 	case fault.Busy, fault.NoBuffer:
 		foreign := func(o *oracle.Call) bool {
 			return o.Key == c.Key && o.In.Tag == 0 && o.In.Cmd == command.Set && !o.Repeats
 		}
 		if c.Ahead+lc.calls.issued[c.Key]-c.Before >= contendedCalls || slices.ContainsFunc(lc.calls.history.Calls, foreign) {
+			lc.countExcuse(excusedContention)
 			return
 		}
 	case fault.ScriptBusy, fault.FunctionBusy:
 		if lc.p.BusyMillis > 0 && lc.blockedAt >= c.At {
+			lc.countExcuse(excusedBusyScript)
 			return
 		}
 	case fault.Corrupt:

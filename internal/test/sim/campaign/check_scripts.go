@@ -130,6 +130,9 @@ func (sc *scriptChecker) handleReply(rp *step.Reply) bool {
 		sc.observe()
 		sc.requests = slices.DeleteFunc(sc.requests, func(other *trackedRequest) bool { return other == r })
 		if s, refused := scriptRefusal(rp); refused {
+			if s == stateScriptBusy {
+				sc.countExcuse(excusedBusyScript)
+			}
 			if sc.cover(s); !sc.hasReason(r, s, rp.Fault) {
 				sc.failf("LIVE", "", "%s without a valid reason, after %d ms", StateNames[s], sc.now()-r.sentAt)
 			}

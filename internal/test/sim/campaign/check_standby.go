@@ -23,7 +23,7 @@ type standbyChecker struct {
 	permits   map[sim.Name][]*versionSpan // by key or page
 	passive   *versionSpan                // in which each write needs a permit; nil before the first batch
 	highestID tree.ID                     // of the pages that appliers have sent
-	written   map[kv.DB]*reqtable.PartitionSet
+	written   writtenPartitions
 
 	lostVolume bool                  // a fault has wiped a server
 	lostIn     reqtable.PartitionSet // it has destroyed a hint's record there, which the core replaces before the reload
@@ -41,13 +41,13 @@ var allPages = sim.Name{DB: kv.Pages}
 func rereadOf(key string) sim.Name { return sim.Name{DB: step.AllDatabases, Key: key} }
 
 func newStandbyChecker(s *site) *standbyChecker {
-	c := &standbyChecker{site: s, permits: map[sim.Name][]*versionSpan{}, written: map[kv.DB]*reqtable.PartitionSet{}}
+	c := &standbyChecker{site: s, permits: map[sim.Name][]*versionSpan{}}
 	s.world.Disks, s.world.Config.KnownEmpty, s.world.Config.NeverWritten = c, c.neverWritten, c.neverWritten
 	return c
 }
 
 func (c *standbyChecker) neverWritten(db kv.DB, p kv.Partition) bool {
-	return c.written[db] == nil || !c.written[db].Has(p)
+	return !c.written.has(db, p)
 }
 
 // forbidOwnWrites is called when a core has begun the first batch.
@@ -136,10 +136,7 @@ func (c *standbyChecker) Writing(w *replica.Write) {
 
 // Hinting implements sim.DiskObserver.
 func (c *standbyChecker) Hinting(db kv.DB, key []byte) {
-	if c.written[db] == nil {
-		c.written[db] = &reqtable.PartitionSet{}
-	}
-	c.written[db].Add(kv.HashKey(db, key).Partition())
+	c.written.add(db, key)
 }
 
 // LosingVolume implements sim.DiskObserver.

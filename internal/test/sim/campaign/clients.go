@@ -129,6 +129,7 @@ func (cw *clientWorkload) beginCall(call *oracle.Call) *oracle.Call {
 
 // handleReply completes the pending call that a reply belongs to, and checks the reply.
 func (cw *clientWorkload) handleReply(rp step.Reply, b []byte) {
+	cw.count(cw.chooseLiveShare(), false) // until countLiveReply
 	if cw.scripts.handleReply(&rp) || cw.collections.handleReply(&rp, b) {
 		return
 	}

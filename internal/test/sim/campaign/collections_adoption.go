@@ -19,13 +19,13 @@ func (pc *pageChecker) excuseJournal() {
 	for _, h := range pc.workload.histories {
 		for _, k := range h.usedKeys {
 			if h.swapped || pc.needsJournal(&k) {
-				pc.excuseKey(h, &k)
+				pc.excuseKey(excusedRouterDisk, h, &k)
 			}
 		}
 	}
 	for _, r := range pc.order {
 		if pc.hint(&r.Key).Head.Exists() {
-			pc.excuseLoss(&r.Key, kv.Head{})
+			pc.excuseLoss(excusedRouterDisk, &r.Key, kv.Head{})
 		}
 	}
 }

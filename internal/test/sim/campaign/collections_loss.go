@@ -162,20 +162,20 @@ func (pt *pageTracker) LosingVolume(n placement.Server, older serverdisk.Volume)
 		for i := range h.usedKeys {
 			if endangered(&h.usedKeys[i]) {
 				h.keysLost = true
-				pt.excuseKey(h, &h.usedKeys[i])
+				pt.excuseKey(excusedServerDisk, h, &h.usedKeys[i])
 			}
 		}
 	}
 	for _, name := range []string{"a", "b"} { // the keys of sendProbe
 		k, newest := &Key{DB: probeDB, Name: []byte(name)}, pt.sent[storedKey{probeDB, name}]
 		if newest.Exists() && endangered(k) {
-			pt.excuseLoss(k, newest)
+			pt.excuseLoss(excusedServerDisk, k, newest)
 		}
 	}
 	for _, r := range pt.order {
 		r.lostCopy = r.lostCopy || pt.w.Servers[n].DurableHead(r.DB, r.Name).Kind == kv.Live || pt.w.Servers[n].Unsynced()
 		if pt.w.Holds(r.partition(), n) && endangered(&r.Key) {
-			pt.excuseLoss(&r.Key, r.newest)
+			pt.excuseLoss(excusedServerDisk, &r.Key, r.newest)
 			pt.loseTree(r.name.Tree)
 		}
 		if older != nil && older.Head(r.DB, r.Name).Kind == kv.Live {
@@ -213,7 +213,7 @@ func (pt *pageTracker) LosingPower(n placement.Server) {
 	for _, h := range pt.workload.histories {
 		for _, k := range h.usedKeys {
 			if now, _ := srv.Store().Head(k.DB, k.Name); now != srv.DurableHead(k.DB, k.Name) {
-				pt.excuseKey(h, &k)
+				pt.excuseKey(excusedPowerLoss, h, &k)
 			}
 		}
 	}
@@ -221,13 +221,14 @@ func (pt *pageTracker) LosingPower(n placement.Server) {
 
 // excuseKey allows the loss of a key's records so far. It cuts the key's history, because commands carry the
 // effect to the other keys there.
-func (pt *pageTracker) excuseKey(h *collectionHistory, k *Key) {
-	pt.excuseLoss(k, pt.sent[storedKey{k.DB, string(k.Name)}])
+func (pt *pageTracker) excuseKey(kind excuseKind, h *collectionHistory, k *Key) {
+	pt.excuseLoss(kind, k, pt.sent[storedKey{k.DB, string(k.Name)}])
 	pt.workload.cutHistory(h)
 }
 
 func (pt *pageTracker) loseTree(id tree.ID) {
 	pt.tracef("tree %x may be damaged", id)
+	pt.countExcuse(excusedTree)
 	pt.damaged[id] = true
 }
 

@@ -3,7 +3,8 @@
 // A seed determines a plan (params.go, plan.go): all parameters, then a list of steps. A run (run.go)
 // executes the plan in its own simulated world, with client traffic (clients.go, collections.go), faults
 // (faults_*.go) and scripted scenarios (scenarios*.go). It checks invariants after every step. At the end
-// it heals all faults (heal.go) and checks the final state and the client history (check_*.go).
+// it heals all faults (heal.go) and checks the final state and the client history (check_*.go). Then the
+// store must serve a calm phase under load without an error or a delay, with one router or three (calm.go).
 //
 // A step contains all of its random choices. A plan therefore still runs when steps are removed, which lets
 // shrink.go minimize a failing one. The runner (runner.go) runs many seeds in parallel and counts the rare
@@ -94,11 +95,15 @@
 // have destroyed (excuses.go). Commands on the key of such a page may fail with the error for a lost page.
 // If it is a key's own record, the key's history ends there, and the clients continue with new keys.
 //
+// Each kind of excuse quotes the sentence of docs/guarantees.md that allows it, and has a ceiling on the share of runs
+// that have it (excuse_table.go). The ceilings apply to a campaign of 2,000 seeds or more that selects no kind of run.
+//
 // # Coverage
 //
 // Only the fault injector excuses a loss, for the records that it may have destroyed. Any other loss that
 // the store reports fails the run. A campaign prints the share of replies that each checker judged, and
-// fails below a floor (floors.go). With fewer than 2,000 seeds, the floors allow for chance.
+// from 2,000 seeds on it fails below a floor (floors.go). At least a third of all replies are judged for their
+// deadline and for a needless refusal.
 //
 // One run in eight has long scripts, which are suspended while they hold keys. They take undeclared keys in
 // any order, list their databases, compete for a small memory budget, loop for ever and are killed. Each

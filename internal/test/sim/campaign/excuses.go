@@ -17,13 +17,15 @@ type excuse struct {
 }
 
 // excuseLoss allows the loss of a key's records up to newest. Later writes must survive.
-func (e *env) excuseLoss(k *Key, newest kv.Head) {
+func (e *env) excuseLoss(kind excuseKind, k *Key, newest kv.Head) {
+	e.countExcuse(kind)
 	newest = newer(newest, e.hint(k).Head)
 	e.tracef("%q of database %d may be lost up to %v", k.Name, k.DB, newest.Version)
 	e.excuses = append(e.excuses, excuse{Key: *k, since: e.clock, lost: newest.Version})
 }
 
 func (e *env) excuseCorruption(k *Key) {
+	e.countExcuse(excusedCorruption)
 	e.excuses = append(e.excuses, excuse{Key: *k, since: e.clock, corrupt: true})
 }
 

@@ -25,8 +25,7 @@ type feedOracle struct {
 	keys    map[sim.Name]*keyWrites
 	order   []*keyWrites // by first write
 	flushes [collectionDatabases]keyWrites
-	all     []*seenWrite
-	written map[kv.DB]*reqtable.PartitionSet
+	written writtenPartitions
 	cores   map[int]*coord.Progress // by incarnation
 
 	latestBegan uint64 // the highest Began of those cores
@@ -34,6 +33,19 @@ type feedOracle struct {
 	adopting bool // replicaModel.adopting at the latest step
 	losses   int  // faults so far that may have undone final records
 	changes  int  // of what the oracle knows
+}
+
+// writtenPartitions has the partitions of each database that ever had a record. It is an array because every scan
+// asks about all partitions of all databases.
+type writtenPartitions [kv.Pages + 1]*reqtable.PartitionSet
+
+func (w *writtenPartitions) has(db kv.DB, p kv.Partition) bool { return w[db] != nil && w[db].Has(p) }
+
+func (w *writtenPartitions) add(db kv.DB, key []byte) {
+	if w[db] == nil {
+		w[db] = &reqtable.PartitionSet{}
+	}
+	w[db].Add(kv.HashKey(db, key).Partition())
 }
 
 // keyWrites is the records of a key or page, or the flushes of a database.
@@ -59,15 +71,14 @@ func (w *seenWrite) isFinal() bool {
 func newFeedOracle(e *env, calls *callLog, model *replicaModel) *feedOracle {
 	return &feedOracle{
 		env: e, calls: calls, model: model, keys: map[sim.Name]*keyWrites{},
-		written: map[kv.DB]*reqtable.PartitionSet{}, cores: map[int]*coord.Progress{},
+		cores: map[int]*coord.Progress{},
 	}
 }
 
 // neverWritten saves a scan the listing of an empty database. A listing also shows that a replica has fenced
 // a deposed leader, which could otherwise still write there.
 func (o *feedOracle) neverWritten(db kv.DB, p kv.Partition) bool {
-	empty := o.written[db] == nil || !o.written[db].Has(p)
-	return empty && (o.group == nil || len(o.group.Cores()) < 2 || o.hasFenced(p))
+	return !o.written.has(db, p) && (o.group == nil || len(o.group.Cores()) < 2 || o.hasFenced(p))
 }
 
 // hasFenced reports whether a replica of a partition knows the latest epoch.
@@ -87,10 +98,7 @@ func (o *feedOracle) writesOf(db kv.DB, key []byte) *keyWrites {
 		if o.keys[name] = (&keyWrites{Name: name}); db != kv.Anchors {
 			o.order = append(o.order, o.keys[name])
 		}
-		if o.written[db] == nil {
-			o.written[db] = &reqtable.PartitionSet{}
-		}
-		o.written[db].Add(kv.HashKey(db, key).Partition())
+		o.written.add(db, key)
 	}
 	return o.keys[name]
 }
@@ -112,7 +120,6 @@ func (o *feedOracle) addWrite(k *keyWrites, h kv.Head) *seenWrite {
 		}
 	}
 	k.list, k.foreign = append(k.list, w), k.foreign || h.Version.Router == foreignRouter
-	o.all = append(o.all, w)
 	o.changes++
 	return w
 }
@@ -140,13 +147,15 @@ func (o *feedOracle) observeStep(rt *sim.Router, e *step.Effects) {
 		o.observeReply(now, &e.Replies[i], e.Bytes)
 	}
 	if o.adopting && !o.model.adopting { // a crash may have prevented the event
-		o.allowLoss()
+		o.allowJournalLoss()
 	}
 	o.adopting = o.model.adopting
 	for _, ev := range e.Events {
 		lostVolume := ev.Kind == step.EventServerWiped || ev.Kind == step.EventServerRolledBack
-		if ev.Kind == step.EventAdopted || lostVolume && mayBeLastClean(o.w, rt, ev.Server) {
-			o.allowLoss()
+		if ev.Kind == step.EventAdopted {
+			o.allowJournalLoss()
+		} else if lostVolume {
+			o.allowServerLoss(rt, ev.Server)
 		}
 	}
 }
@@ -193,23 +202,61 @@ func (o *feedOracle) observeReply(now coord.Progress, rp *step.Reply, body []byt
 	}
 }
 
-// mayBeLastClean reports whether server n shares a partition only with servers that have dirty replicas.
-func mayBeLastClean(w *sim.World, rt *sim.Router, n placement.Server) bool {
-	places := &rt.Layout().Places
+// findLastClean returns the partitions that server n shares only with servers that have dirty replicas.
+func findLastClean(w *sim.World, rt *sim.Router, n placement.Server) *reqtable.PartitionSet {
+	places, set := &rt.Layout().Places, &reqtable.PartitionSet{}
 	for p := range places.PartitionsOf(n) {
 		clean := func(s *sim.Server) bool { return places.Copy(p, s.Number()) >= 0 && !rt.Contact(s.Number()).Dirty }
 		if !slices.ContainsFunc(w.Servers, clean) {
-			return true
+			set.Add(p)
 		}
 	}
-	return false
+	return set
 }
 
-// allowLoss makes all writes so far optional. The final comparison with the servers still covers them.
-func (o *feedOracle) allowLoss() {
+// allowServerLoss excuses the partitions whose last clean replica may have been on the lost volume of server n.
+func (o *feedOracle) allowServerLoss(rt *sim.Router, n placement.Server) {
+	if lost := findLastClean(o.w, rt, n); !lost.Empty() {
+		o.allowLoss(lost)
+	}
+}
+
+// allowJournalLoss excuses the flushes, and the partitions in which a replica lacks the newest write of a key.
+func (o *feedOracle) allowJournalLoss() {
+	var lost reqtable.PartitionSet
+	for _, k := range o.order {
+		var newest kv.Head
+		for _, w := range k.list {
+			newest = newer(newest, w.Head)
+		}
+		lacks := func(n placement.Server) bool { return o.w.Servers[n].DurableHead(k.DB, []byte(k.Key)) != newest }
+		if slices.ContainsFunc(o.w.Holders(k.partition()), lacks) {
+			lost.Add(k.partition())
+		}
+	}
+	for db := range o.flushes {
+		o.flushes[db].makeOptional()
+	}
+	o.allowLoss(&lost)
+}
+
+// allowLoss makes the writes so far optional in some partitions. The final comparison with the servers still covers
+// them.
+func (o *feedOracle) allowLoss(lost *reqtable.PartitionSet) {
 	o.tracef("feed: records may be lost")
+	o.countExcuse(excusedFeedLoss)
 	o.losses++
-	for _, w := range o.all {
+	for _, k := range o.order {
+		if lost.Has(k.partition()) {
+			k.makeOptional()
+		}
+	}
+}
+
+func (k *keyWrites) partition() kv.Partition { return kv.HashKey(k.DB, []byte(k.Key)).Partition() }
+
+func (k *keyWrites) makeOptional() {
+	for _, w := range k.list {
 		w.core, w.shown = nil, nil
 	}
 }

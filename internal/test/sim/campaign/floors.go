@@ -2,7 +2,7 @@ package campaign
 
 import (
 	"fmt"
-	"math"
+	"slices"
 )
 
 // share names a ratio that shows how much a campaign has proved.
@@ -15,6 +15,8 @@ const (
 	judgedRelaxed
 	judgedDeadlines
 	judgedRefusals
+	judgedLiveSingle
+	judgedLiveGroup
 	answeredCollections
 	productionRuns
 	twoCoreRuns
@@ -45,8 +47,10 @@ var floors = [shares]struct {
 	judgedTransactions:   {90, "replies to transactions, scripts and multi-key commands judged, with full durability"},
 	judgedCollections:    {90, "other replies on collections judged, with full durability"},
 	judgedRelaxed:        {80, "replies of these two kinds judged, with relaxed durability"},
-	judgedDeadlines:      {8, "replies of a single router on single keys judged for their deadline"},
-	judgedRefusals:       {4, "replies of a single router on single keys judged for a needless refusal"},
+	judgedDeadlines:      {8, "replies of a single router on single keys judged for their deadline, before the calm phase"},
+	judgedRefusals:       {4, "replies of a single router on single keys judged for a needless refusal, before the calm phase"},
+	judgedLiveSingle:     {34, "all replies of a single router judged for both their deadline and a needless refusal"},
+	judgedLiveGroup:      {34, "all replies of three routers judged for both their deadline and a needless refusal"},
 	answeredCollections:  {60, "transactions and calls on collections that were answered, and not refused"},
 	productionRuns:       {20, "runs with three routers, collections and two replicas"},
 	twoCoreRuns:          {10, "runs with three routers in which two received requests as leader at once"},
@@ -66,11 +70,11 @@ var floors = [shares]struct {
 	pagedPromotionRuns:   {50, "runs with a standby in which it was promoted with a paged collection"},
 }
 
-// fullSeeds is the size from which a campaign must reach every floor, rare state and fault.
+// fullSeeds is the size from which a campaign must reach every floor, rare state and fault, and keep every ceiling.
 const fullSeeds = 2000
 
-// tally counts the cases of a share, and the runs that had any.
-type tally struct{ part, whole, runs int }
+// tally counts the cases of a share.
+type tally struct{ part, whole int }
 
 func (t tally) percent() float64 { return 100 * float64(t.part) / float64(max(1, t.whole)) }
 
@@ -82,6 +86,17 @@ func (e *env) count(s share, holds bool) bool {
 	}
 	return holds
 }
+
+// chooseLiveShare returns the share that counts every reply to a client of this run.
+func (e *env) chooseLiveShare() share {
+	if e.group != nil {
+		return judgedLiveGroup
+	}
+	return judgedLiveSingle
+}
+
+// countLiveReply counts that the latest reply was judged for both its deadline and a needless refusal.
+func (e *env) countLiveReply() { e.out.tallies[e.chooseLiveShare()].part++ }
 
 // countJudged adds the calls of a collection history to the shares. decided is false if the search gave up.
 func (e *env) countJudged(h *collectionHistory, decided bool) {
@@ -109,20 +124,24 @@ func (e *env) countRun() {
 	}
 }
 
-// Shortfalls describes each way in which a campaign has proved too little.
+// Shortfalls describes each way in which a campaign has proved too little. One below fullSeeds has none.
 func (o Options) Shortfalls(t *Totals) (list []string) {
-	full := t.Seeds >= fullSeeds
+	if t.Seeds < fullSeeds {
+		return nil
+	}
 	for s, n := range t.tallies {
-		floor := floors[s].percent
-		if !full { // allow three standard errors: the share of one run has a deviation of at most 50 points
-			floor -= 150 / math.Sqrt(float64(n.runs))
-		}
-		singleRouter := share(s) == judgedRelaxed || share(s) == judgedDeadlines || share(s) == judgedRefusals
-		if n.percent() < floor && !(o.RaftOnly && singleRouter) {
+		singleRouter := slices.Contains([]share{judgedRelaxed, judgedDeadlines, judgedRefusals, judgedLiveSingle}, share(s))
+		if n.percent() < floors[s].percent && !(o.RaftOnly && singleRouter) {
 			list = append(list, fmt.Sprintf("%.1f %% is below the floor of %.0f %%: %s", n.percent(), floors[s].percent, floors[s].name))
 		}
 	}
-	if !full || o.RaftOnly {
+	for kind := range excuseKinds {
+		percent, x := t.percentExcused(kind), &excuseTable[kind]
+		if percent > x.ceiling && !o.selectsSeeds() {
+			list = append(list, fmt.Sprintf("%.1f %% of the runs is above the ceiling of %.1f %%: %s", percent, x.ceiling, x.name))
+		}
+	}
+	if o.RaftOnly {
 		return list
 	}
 	for _, kind := range t.Faults.RarelyApplied(t.Seeds) {

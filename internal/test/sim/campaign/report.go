@@ -82,7 +82,7 @@ func tailForKey(lines []string, key string, limit int) []string {
 	return kept[max(0, len(kept)-limit):]
 }
 
-// PrintTotals prints a campaign's counts of faults, rare states and replies, and its shares.
+// PrintTotals prints a campaign's counts of faults, rare states and replies, its shares and its excuses.
 func PrintTotals(w io.Writer, t *Totals) {
 	t.Faults.print(w)
 	for s, n := range t.Seen {
@@ -94,5 +94,10 @@ func PrintTotals(w io.Writer, t *Totals) {
 	fmt.Fprintf(w, "\n%10s %6s %10s\n", "share", "floor", "of")
 	for s, n := range t.tallies {
 		fmt.Fprintf(w, "%8.1f %% %4.0f %% %10d  %s\n", n.percent(), floors[s].percent, n.whole, floors[s].name)
+	}
+	fmt.Fprintf(w, "\n%10s %8s %8s\n", "excused", "ceiling", "runs")
+	for kind := range excuseKinds {
+		x := &excuseTable[kind]
+		fmt.Fprintf(w, "%8.1f %% %6.1f %% %8d  %s\n", t.percentExcused(kind), x.ceiling, t.excusedRuns[kind], x.name)
 	}
 }

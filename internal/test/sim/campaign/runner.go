@@ -32,6 +32,8 @@ type Totals struct {
 	Replies  map[string]int
 	Failures []FailedSeed
 	tallies  [shares]tally
+
+	excusedRuns [excuseKinds]int
 }
 
 // FailedSeed is a seed and its failure.
@@ -106,6 +108,12 @@ func (o Options) Run() *Totals {
 	return t
 }
 
+// selectsSeeds reports whether the campaign runs only some kinds of seeds.
+func (o Options) selectsSeeds() bool {
+	return o.RaftOnly || o.CollectionsOnly || o.EditsOnly || o.FeedOnly || o.IndexOnly || o.StandbyOnly ||
+		o.FullSizesOnly || o.SlowReadersOnly
+}
+
 // listSeeds returns the campaign's seeds.
 func (o Options) listSeeds() (seeds []uint64) {
 	for seed := o.First; uint64(len(seeds)) < o.Seeds; seed++ {
@@ -134,7 +142,12 @@ func (t *Totals) add(seed uint64, out *Outcome) {
 	t.Faults.add(out.Faults)
 	for s, n := range out.tallies {
 		sum := t.tallies[s]
-		t.tallies[s] = tally{sum.part + n.part, sum.whole + n.whole, sum.runs + min(1, n.whole)}
+		t.tallies[s] = tally{sum.part + n.part, sum.whole + n.whole}
+	}
+	for kind, has := range out.excused {
+		if has {
+			t.excusedRuns[kind]++
+		}
 	}
 	for s, n := range out.Seen {
 		t.Seen[s] += uint64(n)

@@ -67,7 +67,7 @@ func (sr *standbyReaders) recordTime() {
 // onEvent excuses the reads in progress when the wipe of a server turns out to have destroyed last replicas.
 func (sr *standbyReaders) onEvent(ev step.Event) {
 	// Replicas that were dirty already, as after an earlier wipe, cause no EventCleanLost.
-	wipedLast := ev.Kind == step.EventServerWiped && mayBeLastClean(sr.world, sr.world.Router, ev.Server)
+	wipedLast := ev.Kind == step.EventServerWiped && !findLastClean(sr.world, sr.world.Router, ev.Server).Empty()
 	if !sr.records.lostVolume || !wipedLast && ev.Kind != step.EventCleanLost && ev.Kind != step.EventLost {
 		return
 	}
@@ -77,6 +77,7 @@ func (sr *standbyReaders) onEvent(ev step.Event) {
 	sr.losses++
 	for _, read := range sr.reads {
 		read.excused = true
+		sr.countExcuse(excusedStandbyRead)
 	}
 }
 

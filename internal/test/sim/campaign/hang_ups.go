@@ -128,7 +128,9 @@ func (p *hangUpPhase) checkReply(c *leavingClient, rp *step.Reply) {
 		p.cover(stateSenderServed)
 	case hasRun && p.pauses && !mustStay:
 		p.failf("BOUNDED", hangUpKey, "request %d has run, although its client gave up while it waited", rp.Tag)
-	case hasRun, p.isAtLimit(rp.Fault):
+	case hasRun:
+	case p.isAtLimit(rp.Fault):
+		p.countExcuse(excusedLimit)
 	case rp.Fault == fault.Abandoned && c.givesUp:
 		p.cover(stateRetryDropped)
 	default:

@@ -44,7 +44,7 @@ func TestAllBudgetsUnderPressure(t *testing.T) {
 		}
 		r.shell("docker rm -fv " + id)
 	})
-	r.shell(`timeout 120 sh -c 'until [ "$(docker exec ` + id + ` redis-cli set up 1 2>&1)" = OK ]; do sleep 0.2; done'`)
+	r.awaitOutput("docker exec "+id+" redis-cli set up 1", "OK")
 	db := redis.NewClient(&redis.Options{
 		Addr: r.shell("docker port " + id + " 6379"), PoolSize: 100, MaxRetries: -1,
 		ReadTimeout: maxPressureWait, WriteTimeout: maxPressureWait, Dialer: dialWithIdleTimeout,

@@ -80,7 +80,8 @@ func TestRelease(t *testing.T) {
 	})
 	t.Run("package", func(t *testing.T) {
 		name, clients := container(t, "package", "'"+here+"/testdata/debian.sh'", "/bin/sh /e2e/units.sh")
-		password := strings.TrimSpace(do("timeout 120 docker exec " + name + " sh -c '" + printPassword + "'"))
+		password, err := queryDocker("exec", name, "sh", "-c", printPassword)
+		require.NoError(t, err)
 		awaitServing(t, clients, password)
 		db := redis.NewClient(&redis.Options{Addr: clients, Password: password})
 		defer db.Close()

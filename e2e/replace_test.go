@@ -9,10 +9,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/test/difftest"
+	"github.com/distributedstorage/ds/internal/test/load"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
@@ -99,6 +101,18 @@ func (r *replaced) shell(script string) string {
 	return strings.TrimSpace(string(out))
 }
 
+// awaitOutput repeats a script until it prints want. It pauses after a miss, because the script may be expensive.
+func (r *replaced) awaitOutput(script, want string) {
+	r.t.Helper()
+	require.NoError(r.t, testbed.Until(r.t.Context(), waitTimeout, script+" prints "+want, func(ctx context.Context) (bool, string) {
+		got, err := readOutput(waitTimeout, "sh", "-ec", script)
+		if got != want {
+			load.Sleep(ctx, time.Second) //lint:duration it limits nothing
+		}
+		return got == want, fmt.Sprint(got, err)
+	}))
+}
+
 // container returns a shell expression for the ID of a service's container.
 func (r *replaced) container(service string) string {
 	return fmt.Sprintf("$(docker ps -aq -f label=com.docker.compose.project=%s -f label=com.docker.compose.service=%s)", r.Project, service)
@@ -107,9 +121,9 @@ func (r *replaced) container(service string) string {
 // connect waits until a service is healthy, checks that it needs its password, and returns a client.
 func (r *replaced) connect(service string) *redis.Client {
 	r.t.Helper()
-	addr := r.shell("export id=" + r.container(service) + `
-		timeout 180 sh -c 'until [ "$(docker inspect -f "{{.State.Health.Status}}" $id)" = healthy ]; do sleep 1; done'
-		docker port $id 6379`)
+	id := r.shell("echo " + r.container(service))
+	r.awaitOutput("docker inspect -f '{{.State.Health.Status}}' "+id, "healthy")
+	addr := r.shell("docker port " + id + " 6379")
 	refusesWithoutPassword(r.t, addr)
 	db := redis.NewClient(&redis.Options{Addr: addr, Password: "secret", ReadTimeout: waitTimeout})
 	r.t.Cleanup(func() { db.Close() })

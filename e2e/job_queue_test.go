@@ -59,12 +59,13 @@ func startJobQueue(t *testing.T, program ...string) *jobQueue {
 	q := &jobQueue{t: t, program: program}
 	q.workers.runs = map[string]int{}
 	q.startWorker("live")
-	q.client.in, q.client.out = q.start()
+	in, out := q.start()
+	q.client.in, q.client.out = in, bufio.NewScanner(timedPipe{out})
 	return q
 }
 
-func (q *jobQueue) start(args ...string) (io.Writer, *bufio.Scanner) {
-	ctx, cancel := testbed.WithTimeout(q.t.Context(), 4*waitTimeout) // which also ends a wait for its output
+func (q *jobQueue) start(args ...string) (io.Writer, io.ReadCloser) {
+	ctx, cancel := context.WithCancel(q.t.Context())
 	cmd := exec.CommandContext(ctx, q.program[0], slices.Concat(q.program[1:], args)...)
 	cmd.Dir, cmd.Stderr = applicationsDir, q.t.Output()
 	// After their default timeouts of 3 and 5 s the libraries send a command again, which can repeat a job.
@@ -78,11 +79,23 @@ func (q *jobQueue) start(args ...string) (io.Writer, *bufio.Scanner) {
 		cancel()
 		_ = cmd.Wait()
 	})
-	return in, bufio.NewScanner(out)
+	return in, out
+}
+
+// timedPipe closes a program's output if a read waits for longer than the program waits for two replies.
+type timedPipe struct{ io.ReadCloser }
+
+func (p timedPipe) Read(b []byte) (int, error) {
+	ctx, cancel := testbed.WithTimeout(context.Background(), 2*waitTimeout)
+	defer cancel()
+	disarm := context.AfterFunc(ctx, func() { p.Close() })
+	defer disarm()
+	return p.ReadCloser.Read(b)
 }
 
 func (q *jobQueue) startWorker(queue string) {
-	_, out := q.start(queue)
+	_, pipe := q.start(queue)
+	out := bufio.NewScanner(pipe)
 	go func() {
 		for out.Scan() {
 			q.workers.Lock()

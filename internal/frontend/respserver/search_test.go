@@ -212,13 +212,15 @@ func TestIndexerIsNoClient(t *testing.T) {
 }
 
 func TestFrozenIndexerLosesItsReplies(t *testing.T) {
-	s, _ := startSearchPort(t, func(c *Config) {
-		c.StallTimeout, c.reapInterval = time.Millisecond, 100*time.Millisecond //lint:duration only a stall is ended
-	})
+	s, _ := startSearchPort(t, disableReaper)
 	indexer := dialAsIndexer(t, s)
 	indexer.send("SETRANGE k 4000000 x\r\nGET k\r\n")
 	require.Success(t)(indexer.in.Peek(100))
-	require.Eventually(t, "an unused budget", func() bool { return s.Stats().ReplyBytes == 0 && len(s.listMemoryHolders()) == 0 })
+	now := monoMillis()
+	require.Eventually(t, "an unused budget", func() bool {
+		checkStalls(s, &now, 60)
+		return s.Stats().ReplyBytes == 0 && len(s.listMemoryHolders()) == 0
+	})
 }
 
 // The router must not reply "unknown index" when it can't read the definitions, or the client would send FT.CREATE.

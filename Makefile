@@ -73,7 +73,7 @@ test-kubernetes: images $(HELM_DIR)/helm $(VERSITYGW_DIR)/versitygw # Tests the 
 	$(BUILD_ENV) PATH="$(HELM_DIR):$(VERSITYGW_DIR):$(TOOLS)/kubernetes:$$PATH" go test -C internal/test/kubernetes -count=1 -timeout 90m -v . $(ARGS)
 
 test-all: lint # Runs the linters and the long form of every tier
-	@TEST_FULL=1 deploy/test.sh integration compat behavior sim e2e
+	@TEST_FULL=1 deploy/test.sh integration slowrace compat behavior sim e2e
 
 deps: # Installs the Debian packages that the tiers need, as root; CLIENTS=1 and KUBERNETES=1 add more
 	@deploy/needs.sh --install $(TIER_PACKAGES) $(if $(CLIENTS),$(CLIENT_PACKAGES)) $(if $(KUBERNETES),$(KUBE_PACKAGES))

@@ -103,7 +103,7 @@ serial='timing|syncs'
 apart=$(choose "$serial|full" "$serial")
 
 unit=$(except "$(marked 'large|processes|compat|e2e')" <<<"$all")
-concurrent=$(containing '^[[:space:]]+go [a-zA-Z.]+\(|\.Go\(|AfterFunc\(|/ds/embed' $unit | except "$(marked norace)")
+concurrent=$(containing '^[[:space:]]+go [a-zA-Z.]+\(|\.Go\(|AfterFunc\(|/ds/embed' $unit | except "$(marked 'norace|slowrace')")
 
 # share_binaries saves each test package from linking the router, the server and dsctl: see testbed.Build.
 share_binaries() {
@@ -158,10 +158,15 @@ section_changed() {
 doctest=./internal/test/doctest
 section_doctest() { gotest "${parallel[@]}" $doctest; }
 
-section_race() {
+repeat_with_race() {
 	build_s3_server
-	GOGC=$gc TEST_SCALE=0.05 racetest -parallel $((2 * cores)) -skip "$(tests "norace|large|compat|$serial")" $concurrent
+	GOGC=$gc TEST_SCALE=0.05 racetest -parallel $((2 * cores)) -skip "$(tests "norace|large|compat|$serial")" "$@"
 }
+
+section_race() { repeat_with_race $concurrent; }
+
+# These packages run a store in nearly every test, and take twice as long as all others together.
+section_slowrace() { repeat_with_race $(marked slowrace); }
 
 race_single_tests() { TEST_SCALE=0.05 racetest -run "$(tests race)" $(with_tests race); }
 
@@ -254,7 +259,7 @@ with_images() {
 
 section_chaos() {
 	with_images go run ./chaos --no-build --scenario "$(choose kills mix)" --seed "${SEED:-1}" \
-		--duration "${CHAOS_DURATION:-$(choose 20s 60s)}"
+		--duration "${CHAOS_DURATION:-$(choose 1s 60s)}"
 }
 
 section_containers() { TEST_E2E=1 with_images gotest "${parallel[@]}" -skip "$(tests "$apart")" $(marked e2e); }

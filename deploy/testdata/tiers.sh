@@ -56,16 +56,17 @@ deploy/test.sh unit integration compat sim e2e >in-tiers
 sed 's,^make test ALL=1$,deploy/test.sh unit_all,' commands >in-ci
 ! cut -d' ' -f2- .ci/budgets | grep -vxFf - commands >&2 || fail "these sections have no budget"
 rm log
+only_full='slowrace|behavior'
 for section in $(sed -nE 's/^section_([a-z0-9_]+)\(.*/\1/p' deploy/test.sh); do
 	command="deploy/test.sh $section"
 	$command >/dev/null
 	cp log "log-$section"
 	rm log
 	TEST_FULL=1 $command >/dev/null
-	if [ "$section" = behavior ] || [ "$(sort log)" != "$(sort "log-$section")" ]; then
+	if [[ $section =~ ^($only_full)$ ]] || [ "$(sort log)" != "$(sort "log-$section")" ]; then
 		grep -qxF "TEST_FULL=1 $command" in-ci || fail ".ci/full lacks the long form of the section $section"
 	fi
-	if [[ ! $section =~ ^(unit|changed|seeds|planted|behavior)$ ]]; then # make test and make check have the first three
+	if [[ ! $section =~ ^(unit|changed|seeds|planted|$only_full)$ ]]; then # make test and make check have the first three
 		grep -qxF "$command" in-tiers || fail "no tier has the section $section"
 		[ "$(grep -cxF "$command" in-ci)" = 1 ] || fail ".ci/run must run the section $section once"
 		cat log >>all

@@ -7,4 +7,6 @@
 //	TEST_SCALE=112 go test ./embed/stories -run StreamsAnswer
 //	TEST_SCALE=230 go test ./embed/stories -run CollectionsAnswer
 //	TEST_SCALE=200 go test ./embed/stories -run SearchesAnswer
+//
+//test:slowrace
 package stories

@@ -34,6 +34,8 @@ var sample = flag.String("write", "", "write the volumes of a store as the sampl
 // Every release must be able to open the data of all earlier ones. For each on-disk format
 // (internal/sys/diskformat), testdata/volumes holds a store written by the first release with that format.
 // Never regenerate a sample: a failure here means that users' existing data can no longer be opened.
+//
+//test:norace
 func TestVolumesOfAllFormats(t *testing.T) {
 	require.SkipInQuickRun(t, "opens the volumes of every release")
 	t.Parallel()

@@ -23,4 +23,6 @@
 // sets the other files aside (unpacked_backup.go). Any other backup is served only if the nodes' files agree.
 // Otherwise the start refuses a salvage, and offers the backup's dump (damage.go). Rejected: finding the
 // leftovers by their times or their contents, which a slow copy of a running volume has too.
+//
+//test:slowrace
 package standalone

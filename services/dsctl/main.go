@@ -1,6 +1,8 @@
 // Command dsctl is the command-line tool for operators. It inspects, resizes, backs up and migrates a
 // store, and can run a development cluster in one process. Under the names of Redis' programs, which the
 // one-container image links to it, it takes their arguments.
+//
+//test:slowrace
 package main
 
 import (

@@ -59,4 +59,6 @@
 //     free.
 //   - After an outage, --missing repeats only the writes that had no reply.
 //   - Temporary keys, named dsctl-loading:…, expire after ten minutes.
+//
+//test:slowrace
 package transfer

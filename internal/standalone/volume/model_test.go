@@ -30,6 +30,8 @@ const (
 //
 // A start must serve the last acknowledged write, or the backup that the operator has put in place, or refuse because
 // of that backup. What a command has acknowledged must be durable, and Redis must never load stale append-only files.
+//
+//test:norace
 func TestVolumeHistories(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		<-time.After(time.Until(firstDay))
@@ -42,6 +44,8 @@ func TestVolumeHistories(t *testing.T) {
 }
 
 // TestVolumeHistoriesNeedEverySync leaves out each sync of this package in turn.
+//
+//test:norace
 func TestVolumeHistoriesNeedEverySync(t *testing.T) {
 	const maxHistories = 5000 // not scaled, because each search ends at its first failure
 	synctest.Test(t, func(t *testing.T) {

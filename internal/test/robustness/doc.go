@@ -13,4 +13,6 @@
 //
 // All time limits use the clock of testbed.Now, which excludes waits for a CPU. A run in which less than half
 // of the time counted reports liveness as inconclusive. That alone does not fail it.
+//
+//test:slowrace
 package robustness

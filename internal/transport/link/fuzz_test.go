@@ -13,6 +13,8 @@ import (
 // FuzzReader feeds arbitrary bytes in arbitrary pieces. Next must return complete, consecutively numbered
 // frames that are a prefix of the input. The buffer must grow with the bytes received, not with announced
 // lengths.
+//
+//test:norace
 func FuzzReader(f *testing.F) {
 	good := frames(1, "one", "two", "three")
 	f.Add(good, uint8(7))

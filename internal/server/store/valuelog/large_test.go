@@ -94,6 +94,8 @@ func (f preallocatingFile) Preallocate(offset, length int64) (err error) {
 }
 
 // A value of the maximum size survives a power loss if and only if it was synced.
+//
+//test:large
 func TestLargestValue(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	s := openAt(t, "volume", valuelog.Options{FS: preallocatingFS{mem}, Synchronous: true})

@@ -26,6 +26,8 @@ const (
 // Blocked workers use no CPU time, hold up neither a backup nor a resize, and are then served in order of
 // arrival. A leadership transfer closes their connections. The test is not parallel, because an
 // overloaded machine could cause an election, which would close them too.
+//
+//test:full
 func TestThousandBlockedWorkers(t *testing.T) {
 	startStore(t, binaries, 3).underLoad(robustness.Scenario{}, func(s *scenario) {
 		s.run.StopLoad()

@@ -113,6 +113,8 @@ func (s *fiveServers) expectTakeovers(want int) {
 }
 
 // A leader that lacks two of five servers hands over once, to a follower that reaches them.
+//
+//test:full
 func TestLeaderCutOffFromTwoServers(t *testing.T) {
 	t.Parallel()
 	s := startFiveServers(t)

@@ -38,6 +38,8 @@ const (
 
 // Many clients each send a large value at once: 16 MiB, or 64 MiB with -full. The router must stay within
 // its budget, keep serving other clients, and store every value.
+//
+//test:full
 func TestManyLargeValues(t *testing.T) {
 	size := sized(16<<20, 64<<20)
 	if raceEnabled {
@@ -99,6 +101,8 @@ func (s *scenario) watchPeak(every time.Duration, sample func() int) (stop func(
 
 // With all servers down, the buffer accepts large values up to its capacity. The next write gets BUSY and
 // has no effect. The others are replayed when the servers return.
+//
+//test:full
 func TestBufferOfLargeValues(t *testing.T) {
 	t.Parallel()
 	value := make([]byte, 64<<20)

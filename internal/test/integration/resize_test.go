@@ -35,6 +35,8 @@ func (s *scenario) resize(to string, inject func()) {
 
 // A store gains a fourth server and permanently loses another. Servers are killed during rebalancing, and
 // no client gets NOSERVER.
+//
+//test:full
 func TestServersComeAndGo(t *testing.T) {
 	runScenario(t, func(s *scenario) {
 		require.NoError(t, s.Grow(4))

@@ -54,6 +54,8 @@ func (s *scenario) continueOn(routers int, former *testbed.Program, settings ...
 
 // Two of three router volumes are lost. The routers must not serve an empty store, and the manual's
 // recovery procedure must restore all data.
+//
+//test:full
 func TestTwoVolumesAreWiped(t *testing.T) {
 	t.Parallel()
 	startStore(t, binaries, 3).underLoad(robustness.Scenario{}, func(s *scenario) {

@@ -128,6 +128,7 @@ func TestScrubRepairsCorruptFiles(t *testing.T) {
 	s.expectDsctl(1, "running: ", "scrub", "--timeout", "2s")
 }
 
+//test:full
 func TestScheduledScrubRepairsCorruptFiles(t *testing.T) {
 	s := startColdStore(t, "--scrub-interval", "1s", "--scrub-rate", "1GiB")
 	s.corruptFiles(0, func(key int) bool { return key == 11 })

@@ -33,6 +33,8 @@ func TestSearchInOneContainer(t *testing.T) {
 }
 
 // The routers have a password and --cluster, and accept only TLS.
+//
+//test:full
 func TestSearchWithSecuredRouters(t *testing.T) {
 	t.Parallel()
 	checkSearchPromise(startSearchStore(t, searchLayout{routers: 3, isSecured: true}))
@@ -68,6 +70,7 @@ func TestSearchWithOneRouter(t *testing.T) {
 	s.check("MemoryLimit", checkMemoryLimit)
 }
 
+//test:full
 func TestSearchWithAnArchive(t *testing.T) {
 	t.Parallel()
 	primary := startPrimary(t, t.TempDir(), nil)

@@ -13,6 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
 
+//test:full
 func TestSlowLinks(t *testing.T) {
 	t.Parallel()
 	for what, rules := range map[string]faultproxy.Rules{

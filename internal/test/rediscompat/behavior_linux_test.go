@@ -151,11 +151,12 @@ type trial struct {
 	event    disturbance
 
 	jobStore
-	stall sync.WaitGroup // done when the disk works again
+	stall *sync.WaitGroup // done when the disk works again
 }
 
 // start starts the store on the volume dir, and connects db.
 func (r *trial) start(t *testing.T, dir string, flags ...string) {
+	r.stall = &sync.WaitGroup{}
 	r.startContainer(t, r.binaries, dir, flags)
 	t.Cleanup(func() {
 		r.stall.Wait()

@@ -150,3 +150,17 @@ func TestCorruption(t *testing.T) {
 		t.Errorf("too few rare events were covered: %+v", *coverage)
 	}
 }
+
+// The engine creates its spare segments after the start. If their syncs fail, it refuses a batch that needs one.
+func TestModelFollowsARefusalAfterAFailedSync(t *testing.T) {
+	faults := &Faults{}
+	s, err := NewDurable(kv.ID{1}, &Coverage{}).Open(faults)
+	require.NoError(t, err)
+	defer s.Crash(0)
+	faults.SyncFails = true
+	outcomes := make([]replica.Outcome, 1)
+	require.Success(t)(s.Apply([]replica.Write{write("key", string(make([]byte, 80_000)), 1)}, outcomes))
+	require.Equal(t, outcomes[0].Code, wire.NoSpace)
+	_, _, _, status := s.Read(0, []byte("key"), nil)
+	require.Equal(t, status == wire.StatusOK, false)
+}

@@ -74,6 +74,11 @@ func (s *durableStore) Apply(batch []replica.Write, outcomes []replica.Outcome) 
 	if err := s.write(func() (err error) { lsn, err = s.Store.Apply(batch, outcomes); return err }); err != nil {
 		return 0, err
 	}
+	// A failed sync of a new segment leaves the log intact, but the engine refuses a batch that needs that segment.
+	isRefused := func(o replica.Outcome) bool { return o.Code == wire.NoSpace }
+	if s.faults.SyncFails && lsn == s.model.LSN() && slices.ContainsFunc(outcomes, isRefused) {
+		return lsn, nil
+	}
 	s.outcomes = slices.Grow(s.outcomes[:0], len(batch))[:len(batch)]
 	if _, err := s.model.ApplyWithCapacity(s.faults.Capacity, batch, s.outcomes); err != nil {
 		return 0, err

@@ -117,11 +117,12 @@ func (c *Core) ServerState(n placement.Server) ServerState {
 	return ServerState{s.Phase == peers.SessionReady, s.Latency.Slow(), s.DirtyCount > 0, s.Room != wire.CapacityAvailable || s.ShuttingDown}
 }
 
-// UseDefaultLimits raises the limits on requests, lanes and transactions to their defaults. It is for tests.
+// UseDefaultLimits raises the limits on requests, lanes, transactions and hints to their defaults. It is for tests.
 func (c *Core) UseDefaultLimits() {
 	cfg, full := &c.base.Config, step.DefaultConfig()
 	cfg.MaxOperations, cfg.LaneOperations, cfg.LaneBytes = full.MaxOperations, full.LaneOperations, full.LaneBytes
 	cfg.TxnBytes, cfg.MinBulkBytes = full.TxnBytes, full.MinBulkBytes
+	cfg.BufferCap, cfg.TableBudget = full.BufferCap, full.TableBudget
 	for i := range c.peers.Servers {
 		c.peers.Servers[i].Lane.SetLimit(cfg.LaneOperations)
 	}

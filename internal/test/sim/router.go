@@ -180,7 +180,7 @@ func (r *Router) Snapshot() (restore func(*Router)) {
 	return func(to *Router) { to.volume, to.volumeNumber = volume.Snapshot(), volumes }
 }
 
-// UseDefaultLimits raises the running core's limits on requests, lanes and transactions to those of production.
+// UseDefaultLimits raises the running core's tiny limits to those of production.
 func (r *Router) UseDefaultLimits() { r.core.UseDefaultLimits() }
 
 // Up reports whether the router runs and serves.

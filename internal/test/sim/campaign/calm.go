@@ -16,7 +16,8 @@ import (
 
 // Every run ends with a calm phase: the store that has been through the faults serves pipelines of several clients,
 // and each reply must be a timely success. Tiny limits on requests, lanes and transactions stand for an overload, so
-// the phase raises them.
+// the phase raises them. It also raises those on hints: response times from before the phase can still mark a server
+// as slow, and its writes then need the buffer.
 
 const (
 	calmCalls   = 280 // of a run; enough for the floors of the judged replies

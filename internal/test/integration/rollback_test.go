@@ -99,7 +99,8 @@ func (r *rollback) serveNewClients() {
 		"ACL SETUSER valkey on >word ~* alldbs +@all -keys",
 		"ACL SETUSER denied on >word ~* +@all -keys -xnack -xidmprecord -xcfgset -bf.add -@search -@array -ds|apply",
 		"ACL SETUSER allowed on >word ~* +get +@bloom +xnack (~other:* alldbs +xidmprecord)",
-		"HSETEX fields FIELDS 1 field value EXAT 4102444800",
+		// HEXPIRETIME rounds up, and a new leader's expiry clock may be milliseconds behind the wall clock.
+		"HSETEX fields FIELDS 1 field value PXAT 4102444799500",
 		"ZADD scores 5 member",
 		"ZUNIONSTORE counts 2 scores scores AGGREGATE COUNT")
 	db := r.connect(0)

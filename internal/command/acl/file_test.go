@@ -63,8 +63,8 @@ func TestSaveAndLoadAreInverse(t *testing.T) {
 			}
 		}
 	}
-	if accepted < 2000 {
-		t.Errorf("only %d of 6000 changes were accepted", accepted)
+	if require.IsFullScale(t) && accepted < 2000 {
+		t.Errorf("only %d changes were accepted", accepted)
 	}
 }
 

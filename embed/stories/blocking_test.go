@@ -111,6 +111,7 @@ func TestBlockingCommands(t *testing.T) {
 
 	t.Log("the wait is not in the slow log")
 	do("OK", "CONFIG", "SET", "slowlog-log-slower-than", 300_000)
+	do("OK", "SLOWLOG", "RESET")
 	w = block(t, c, db, "BLPOP none 0.3\r\nBLPOP none 0", 1)
 	w.want(t, "*-1")
 	awaitBlocked(t, c, db, 1)

@@ -133,6 +133,7 @@ var (
 	jobsReturned   = newDesc("jobs_returned_total", "Unconfirmed pops whose jobs were put back into their queues.")
 	clientBytes    = newDesc("client_request_bytes", "Memory used by requests that await a reply.")
 	replyBytes     = newDesc("client_answer_bytes", "Memory used by replies that clients have not read. Near its budget, clients may pipeline fewer commands.")
+	spoolBytes     = newDesc("spool_bytes", "Disk space used by replies and commands that wait for slow clients.")
 	txnBytes       = newDesc("transaction_bytes", "Memory used by running scripts, transactions and multi-key commands; --transaction-budget limits it.")
 	longScripts    = newDesc("long_scripts", "Running scripts that need more than one time slice.")
 	opened         = newDesc("client_connections_total", "Client connections accepted.")
@@ -166,7 +167,7 @@ type gauges struct{ r *Router }
 func (gauges) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		serverState, serverOwed, serverDirty, serverKeys, serverFull, serverMem, serverDisk, converged, tableOwed, tableBuffer, tableShrunk, tableBytes, tableDirty,
-		journalFailed, clients, blockedClients, clientBytes, replyBytes, opened, rejected, commands, requests, denied, expired, evicted, heldBytes, bytesIn, bytesOut,
+		journalFailed, clients, blockedClients, clientBytes, replyBytes, spoolBytes, opened, rejected, commands, requests, denied, expired, evicted, heldBytes, bytesIn, bytesOut,
 		hits, misses, limit, commandLatency, buildInfo, certificate, backupTime, movesLeft, stalledParts, riskyDomains,
 		scrubProgress, scrubFinished, scrubUnrepaired, txnBytes, longScripts, unacknowledgedLosses, formatLevel,
 		queueDepth, queueBlocked, queueLag, queuePending, queueComplete, jobsInDelivery, jobsReturned,
@@ -261,6 +262,7 @@ func emitClients(to chan<- prometheus.Metric, s respserver.Stats) {
 	emit(to, jobsReturned, prometheus.CounterValue, float64(s.Jobs.Returned))
 	emit(to, clientBytes, prometheus.GaugeValue, float64(s.RequestBytes))
 	emit(to, replyBytes, prometheus.GaugeValue, float64(s.ReplyBytes))
+	emit(to, spoolBytes, prometheus.GaugeValue, float64(s.SpoolBytes))
 	emit(to, opened, prometheus.CounterValue, float64(s.Opened))
 	emit(to, rejected, prometheus.CounterValue, float64(s.Rejected))
 	emit(to, commands, prometheus.CounterValue, float64(s.Commands))

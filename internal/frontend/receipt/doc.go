@@ -14,7 +14,7 @@
 // close confirms nothing if the pause has held a command of that connection.
 //
 // A dead connection looks open, so the kernel probes a client while it has a job. The router closes the connection
-// after 7 s without an answer, or 10 s without an acknowledgement of the reply. Only Linux reports either. A load
+// after 7 s without an answer, or 60 s without an acknowledgement of the reply. Only Linux reports either. A load
 // balancer answers in its clients' place, and must itself detect a dead one within the window.
 //
 // A reset, as from Jedis, confirms nothing. A planned stop shortens the window to 2 s unless it is longer than

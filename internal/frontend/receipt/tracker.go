@@ -1,7 +1,8 @@
 package receipt
 
-// UnackedMillis is how long a job's reply may go without any progress of TCP's acknowledgement.
-const UnackedMillis = 10_000
+// UnackedMillis is how long a job's reply may go without any progress of TCP's acknowledgement. A worker whose host
+// answers may pause for as long as any client.
+const UnackedMillis = 60_000
 
 const (
 	// probeAfterMillis is the age of a job from which its client is probed. Most jobs are confirmed sooner, and cost no

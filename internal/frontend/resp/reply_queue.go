@@ -66,9 +66,10 @@ type Budget uint8
 
 // The budgets of shared values.
 const (
-	ReplyBudget  Budget = iota // as all other replies
-	PassedBudget               // see step.Reply.Passed
-	CoreBudget                 // see Session.Complete
+	MessageBudget Budget = iota // as ReplyBudget, for a message that its subscribers share
+	ReplyBudget                 // as all other replies
+	PassedBudget                // see step.Reply.Passed
+	CoreBudget                  // see Session.Complete
 )
 
 const initialSlots = 16

@@ -198,6 +198,17 @@ func (s *Session) TransactionBytes() int {
 	return max(0, s.dispatcher.handlers.transaction.tx.memory-smallTransaction)
 }
 
+// StaysSmallTransaction reports whether an open transaction is likely to be small after n more bytes of input.
+func (s *Session) StaysSmallTransaction(n int) bool {
+	return s.dispatcher.handlers.transaction.tx.memory+len(s.input.unparsed())+n <= smallTransaction
+}
+
+// CommandsReceived returns the number of commands that the session has taken from its input.
+func (s *Session) CommandsReceived() uint64 { return s.received }
+
+// IsAuthenticated reports whether the client needs no further password.
+func (s *Session) IsAuthenticated() bool { return s.client.authenticated }
+
 // SetWindow limits the estimated bytes of values in flight, to at most Limits.ValueWindow. A command
 // may exceed the window when no other value is in flight.
 func (s *Session) SetWindow(bytes int) {

@@ -17,6 +17,7 @@ const (
 	EventFlush                        // User has sent Command, which is FLUSHDB or FLUSHALL
 	EventNoDump                       // a client has sent BGSAVE or SAVE, and Config.Save is nil
 	EventPeersHidden                  // redelivery is on, and the kernel does not tell whether clients answer; sent once
+	EventSpoolFailed                  // the disk of the spool has returned the error in Reason
 )
 
 // Event describes a change or incident on a client connection, for logs and metrics.
@@ -37,6 +38,9 @@ const (
 	reasonStalled       = "left a command unfinished"
 	reasonPressure      = ", and others need the memory" // suffix for the two above
 	reasonLargestHolder = "holds most of the answers that clients do not take"
+	reasonSpoolFull     = "sends a pipeline that exceeds the spool, and reads no reply"
+	reasonSpoolEvicted  = "holds most of the spool, and data needs the disk space"
+	reasonSpoolFailed   = "its part of the spool could not be read"
 	reasonIdle          = "idle for longer than the setting timeout"
 	reasonKilled        = "killed by a client"
 	reasonStopped       = "the router stops"
@@ -58,6 +62,7 @@ func isEviction(reason string) bool {
 var Reasons = []string{
 	reasonOutput, reasonPubSubOutput, reasonNotReading, reasonNotReading + reasonPressure, reasonStalled, reasonStalled + reasonPressure,
 	reasonLargestHolder, reasonIdle, reasonKilled, reasonStopped, reasonWrite, reasonUncommitted, reasonNoReceipt, reasonDemoted,
+	reasonSpoolFull, reasonSpoolEvicted, reasonSpoolFailed,
 }
 
 // Reasons for EventSuspect.

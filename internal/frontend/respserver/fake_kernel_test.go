@@ -20,7 +20,7 @@ import (
 // scheduler holds goroutines at chosen points, so that a seed decides their order. No lock may be held there.
 type scheduler struct {
 	mu     sync.Mutex
-	parked map[int]parkedGoroutine // by the number of a loop, or the descriptor of a writer
+	parked map[int]parkedGoroutine // by the number of a loop, the descriptor of a writer, or a negative one for the disk
 }
 
 type parkedGoroutine struct {
@@ -145,7 +145,7 @@ func (k *fakeKernel) Adopt(conn net.Conn) (int, error) {
 func isWriterGoroutine() bool {
 	var callers [16]uintptr
 	return slices.ContainsFunc(callers[:runtime.Callers(0, callers[:])], func(pc uintptr) bool {
-		return strings.HasSuffix(runtime.FuncForPC(pc-1).Name(), "(*Outbox).writeSome")
+		return strings.HasSuffix(runtime.FuncForPC(pc-1).Name(), "(*Outbox).sendFromBacklog")
 	})
 }
 

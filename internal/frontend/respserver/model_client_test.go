@@ -60,7 +60,8 @@ type modelClient struct {
 	heldAt   int  // length of the log when the client was gone and its next command held; -1 = that never happened
 	detached bool
 
-	turns [2]turnCounts // for the overdraft, and for the reserve
+	turns turnCounts
+	jobs  []modelDelivery
 }
 
 // clientWire is the client's end of the connection, below TLS.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
@@ -35,6 +36,8 @@ type modelEngine struct {
 
 	onDetach      func(step.ConnID)
 	losesSnapshot func(step.ConnID) bool // in the middle of a long reply
+	deliverJob    func(step.ConnID) (delivery uint64)
+	awaitsMemory  atomic.Bool
 
 	waiters   []step.Reply
 	replies   []heldReply
@@ -66,7 +69,7 @@ func (e *modelEngine) Detach(id step.ConnID) {
 func (*modelEngine) Wake()     {}
 func (*modelEngine) Freed(int) {}
 
-func (*modelEngine) AwaitsMemory() bool { return false }
+func (e *modelEngine) AwaitsMemory() bool { return e.awaitsMemory.Load() }
 
 func (e *modelEngine) findWaiter(id step.ConnID) int {
 	return slices.IndexFunc(e.waiters, func(r step.Reply) bool { return r.Conn == id })
@@ -109,7 +112,9 @@ func (e *modelEngine) endWait(i int, h heldReply) {
 
 func (e *modelEngine) serveWaiter(i int) {
 	e.run("RPUSH", modelQueue, modelJob)
-	e.endWait(i, e.run("BLPOP", modelQueue, "0"))
+	job := e.run("BLPOP", modelQueue, "0")
+	job.r.Delivery = e.deliverJob(e.waiters[i].Conn)
+	e.endWait(i, job)
 }
 
 func (e *modelEngine) deliverReply(i int) {

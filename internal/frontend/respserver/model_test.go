@@ -24,33 +24,39 @@ import (
 	"github.com/distributedstorage/ds/internal/test/draw"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
+	"github.com/distributedstorage/ds/internal/transport/spool"
 )
 
 var firstSeed = flag.Int("first", 1, "first seed of TestConnectionModel")
 
 // The rare states, each of which some seed must reach.
 const (
-	staleRead      = "bytes arrive for a connection that no longer wants them"
-	hangUpAwaited  = "a connection awaits its client's end without reading"
-	readThrottled  = "the request budget stops a read"
-	goneWhileHeld  = "a client is gone while its command is held"
-	closeLingers   = "a closing connection waits for the kernel"
-	writeDelegated = "a loop writes the replies of another's step"
-	arrivedTurn    = "a command that has arrived uses the reserve"
-	arrivingTurn   = "a command that is still arriving uses the reserve"
-	reserveAwaited = "a command waits for the reserve"
+	staleRead       = "bytes arrive for a connection that no longer wants them"
+	hangUpAwaited   = "a connection awaits its client's end without reading"
+	readThrottled   = "the request budget stops a read"
+	goneWhileHeld   = "a client is gone while its command is held"
+	closeLingers    = "a closing connection waits for the kernel"
+	writeDelegated  = "a loop writes the replies of another's step"
+	inputGranted    = "a command that has arrived gets a grant"
+	inputLoaded     = "input is read from the disk"
+	inputStuck      = "the disk takes no more of a connection's input"
+	endSpooled      = "a client ends behind spooled input"
+	pipelineSpooled = "input is spooled because its client reads no replies"
+	repliesSpooled  = "replies are on disk"
+	tlsSpooled      = "replies for TLS are on disk"
+	jobSpooled      = "replies are on disk while a job awaits its receipt"
 )
 
 var rareStates = []string{
 	staleRead, hangUpAwaited, readThrottled, goneWhileHeld, closeLingers, writeDelegated,
-	arrivedTurn, arrivingTurn, reserveAwaited,
+	inputGranted, inputLoaded, inputStuck, endSpooled, pipelineSpooled, repliesSpooled, tlsSpooled, jobSpooled,
 }
 
 // TestConnectionModel runs the real loops, connections, outboxes and sessions over a fake kernel and engine. A seed
 // draws the limits, the clients and the order of all events. Each client's commands must run once and in order, and it
 // must get exactly its replies. Whenever nothing is left to do, each connection must wait as its facts demand, which
 // finds a lost wake-up without a timeout. Some seeds have an upload that takes the request budget for as long as
-// possible, and check the reserve: see model_reserve_test.go.
+// possible. While the spool's disk works, no client may wait for that upload, or need to read before it has sent all.
 //
 //	TEST_SCALE=60 go test ./internal/frontend/respserver -run ConnectionModel -first 1000000
 func TestConnectionModel(t *testing.T) {
@@ -93,8 +99,9 @@ type model struct {
 
 	lagging party
 
-	slowUpload  *requestAccount // nil if there is none
-	recheckedAt int64           // bytes that the server had read when the arrivalRechecks last fired
+	slowUpload *requestAccount // nil if there is none
+	disk       diskState
+	reapedAt   int64 // countProgress when the reaper last found the disk frozen
 }
 
 // party is a source of events. A lagging party acts only when no other can.
@@ -128,12 +135,13 @@ func newModel(t *testing.T, seed int, reached map[string]int) *model {
 	m.engine = modelEngine{core: resptest.New(func() int64 { return 1 }), clients: map[step.ConnID]Replies{}}
 	m.engine.onDetach = func(id step.ConnID) { m.clients[id-1].detached = true }
 	m.engine.losesSnapshot = m.drawSnapshotLoss
+	m.engine.deliverJob = m.deliverJob
 	var loops []*netpoll.Loop
 	for i := range m.pick(1, 1, 2) {
 		loops = append(loops, netpoll.NewOn(&fakeKernel{fakeHost: &m.host, loop: i}, m.pick(1, 2, 3, 1000)))
 	}
 	m.server = New(m.drawConfig(loops))
-	if m.hasReserve() {
+	if m.hasSlowUpload() {
 		m.beginSlowUpload()
 	}
 	m.engine.own = resp.New(0, new(resp.DefaultLimits()), probeHost{(*host)(m.server)})
@@ -144,19 +152,23 @@ func newModel(t *testing.T, seed int, reached map[string]int) *model {
 	return m
 }
 
-// hasReserve reports whether commands above exemptBytes can be modest.
-func (m *model) hasReserve() bool { return m.seed%7 < 2 }
+func (m *model) hasSlowUpload() bool { return m.seed%7 < 2 }
 
 func (m *model) drawConfig(loops []*netpoll.Loop) Config {
 	cfg := testConfig(&m.engine, loops)
 	cfg.Settings.RequestBytes = int64(m.pick(2, 4, 8, 1000) * exemptBytes)
-	if m.hasReserve() {
-		cfg.Settings.RequestBytes = int64(m.pick(2, 3, 8) * exemptBytes * step.ModestShare)
+	if m.hasSlowUpload() {
+		cfg.Settings.RequestBytes = int64(m.pick(2, 3, 8) * exemptBytes * 64)
 	}
 	cfg.Settings.ReplyBytes = int64(m.pick(4, 1000) * exemptBytes)
 	cfg.PauseOutput, cfg.ReadAhead = m.pick(100, exemptBytes, 1<<20), m.pick(100, 2*exemptBytes, 1<<20)
 	cfg.MaxOutput, cfg.LongestReply = m.pick(exemptBytes, 1<<20), 1<<30 // no client is evicted
 	cfg.Limits.MaxPending, cfg.Limits.MaxOut = m.pick(1, 3, 1000), m.pick(100, 1<<20)
+	cfg.spoolBlockBytes, cfg.FinishTimeout = m.pick(5000, spool.BlockBytes), time.Hour
+	cfg.SpoolDisk = m.drawDisk(cfg.spoolBlockBytes)
+	if m.redelivers() {
+		cfg.Settings.Redeliver = []string{modelQueue}
+	}
 	cfg.writesInPlace = m.pick(0, 1, 8)
 	if m.rand.IntN(3) == 0 {
 		cfg.ConfirmLeadership = func(yes func()) { m.confirmRound = yes }
@@ -168,7 +180,11 @@ func (m *model) drawConfig(loops []*netpoll.Loop) Config {
 func (m *model) submit(loop int, batch []step.Input) {
 	m.server.StartReadIndex()
 	for i := range batch {
-		m.engine.execute(&batch[i])
+		if in := &batch[i]; in.Kind == step.InReceived {
+			m.checkConfirmation(in, true)
+		} else {
+			m.engine.execute(in)
+		}
 	}
 	m.host.scheduler.park(loop, always)
 }
@@ -178,7 +194,7 @@ func (m *model) connect(cert tls.Certificate) {
 	n := len(m.clients)
 	k := &modelClient{
 		name: fmt.Sprint("client", n), ending: ending(m.rand.IntN(int(endings))), readsLate: m.rand.IntN(3) == 0, heldAt: -1,
-		uploads: m.hasReserve(),
+		uploads: m.hasSlowUpload(),
 		socket:  &fakeSocket{Conn: near, fd: firstFD + n, capacity: m.pick(2000, exemptBytes, 1<<20)},
 	}
 	var accepted net.Conn = k.socket
@@ -223,9 +239,11 @@ func (m *model) run() {
 			m.disturb()
 		case n == disturbed:
 			m.calmDown()
+		case m.rand.IntN(rarity) == 0:
+			time.Sleep(spool.Delay)
 		case len(events) > 0:
 			events[m.rand.IntN(len(events))]()
-		case !m.reapLingering() && !m.outlastSlowUpload():
+		case !m.passTime() && !m.tickReceipts() && !m.reapLingering() && !m.outlastSlowUpload():
 			m.checkOutcomes()
 			return
 		}
@@ -309,6 +327,10 @@ func (m *model) disturb() {
 		m.serveWaiter()
 	case n < 30:
 		k.conn.socket.Wake()
+	case n < 33:
+		m.tickReceipts()
+	case n < 36:
+		m.engine.awaitsMemory.Store(n > 33)
 	}
 }
 
@@ -323,7 +345,7 @@ func (m *model) drawSnapshotLoss(id step.ConnID) bool {
 func (m *model) calmDown() {
 	(*host)(m.server).Unpause()
 	for _, k := range m.clients {
-		k.readsLate = false
+		k.readsLate = k.readsLate && m.disk == diskWorks
 	}
 }
 
@@ -345,8 +367,8 @@ func (m *model) noteRead(s *fakeSocket) {
 // observe checks the connections between two events.
 func (m *model) observe() {
 	idle := len(m.host.scheduler.listReady()) == 0 && len(m.engine.unflushed) == 0
-	m.limitRaised = m.limitRaised && m.server.requests.underPressure()
-	m.checkReserveBounds(idle)
+	m.limitRaised = m.limitRaised && len(m.server.requests.mu.waiting) > 0
+	m.checkSpoolBounds()
 	m.checkTurns()
 	for _, k := range m.clients {
 		if s := k.conn.mu.session; s.Quitting() && !k.hasQuit {
@@ -397,6 +419,8 @@ func (m *model) checkWait(k *modelClient) {
 	switch want {
 	case moveFeed:
 		right = reads || awaitsClient
+	case moveSpool:
+		right = reads || awaitsClient
 	case moveDiscard:
 		right = reads
 	case moveResume, moveSlice:
@@ -421,11 +445,14 @@ func (m *model) checkWait(k *modelClient) {
 	}
 }
 
-// isRightlyThrottled reports whether the request budget will wake the connection, and would not admit it now.
+// isRightlyThrottled reports whether the request budget or the spool will wake the connection, and would not admit it now.
 func (m *model) isRightlyThrottled(c *Conn) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.account.waits && (m.limitRaised || c.mu.recheck.timer != nil || !c.admitReadLocked())
+	if in := c.mu.spooled; in != nil && in.isFull.Load() && !in.queue.Usage().Refused {
+		return true
+	}
+	return c.account.waits && (m.limitRaised || c.planFeedLocked() == moveWait)
 }
 
 func (m *model) readLog(k *modelClient) string { return string(m.engine.run("GET", k.name).body) }
@@ -448,7 +475,9 @@ func (m *model) stop() {
 	for _, k := range m.clients {
 		k.conn.close(reasonStopped)
 	}
+	m.disk = diskWorks
 	runUntilIdle()
+	time.Sleep(spool.Delay)
 	for _, l := range m.server.cfg.Loops {
 		l.Close()
 	}
@@ -456,7 +485,7 @@ func (m *model) stop() {
 	if m.slowUpload != nil {
 		m.server.requests.charge(m.slowUpload, requestUsage{})
 	}
-	if used := m.server.ClientBytes(); used != 0 {
+	if used := m.server.ClientBytes() + m.server.spool.Size(); used != 0 {
 		m.t.Errorf("seed %d: %d bytes of the budgets are still in use", m.seed, used)
 	}
 }

@@ -6,6 +6,8 @@ type move uint8
 const (
 	moveFeed        move = iota // read, and execute
 	moveBuffer                  // read, and keep the input for later
+	moveSpool                   // read, and keep the input outside the request budget
+	moveUnspool                 // execute spooled input
 	moveDiscard                 // read, and drop the input: a close with unread input would reset the connection
 	moveResume                  // execute buffered input, or cancel a blocking command
 	moveSlice                   // request the next slice of a long reply
@@ -14,7 +16,7 @@ const (
 	moveEnd
 )
 
-// facts are all that decides a connection's move, except the request budget's admission of moveFeed. They are
+// facts are all that decides a connection's move, except the source and the admission of moveFeed. They are
 // collected anew for each decision, because any goroutine may change them once the connection's lock is released.
 type facts struct {
 	aborted    bool // the server has closed the connection
@@ -30,10 +32,11 @@ type facts struct {
 	streaming   bool // a long reply needs its next slice
 	wantsOutput bool // the client has read most of the last one
 	behind      bool // unread replies exceed the client's share
-	farBehind   bool // they exceed half of Config.MaxOutput
+	farBehind   bool // they exceed half of Config.MaxOutput, or must first move to the spool
 
 	holdsLittle bool // its input is exempt from the request budget
 	mayBuffer   bool // that budget has room for input that is not executed
+	maySpool    bool // the client is a slow reader, and the spool has room for its input
 }
 
 // nextWithInput returns the move for input that has just been read. It may differ from the planned move.
@@ -50,7 +53,6 @@ func (f facts) nextWithInput() move {
 // next returns the move of a connection without new input.
 func (f facts) next() move {
 	takesInput := !f.inputEnded && !f.quitting && !f.multiRound
-	awaitsReader := f.behind || f.streaming && f.full
 	switch {
 	case f.aborted, f.closing && f.sent:
 		return moveEnd
@@ -60,8 +62,10 @@ func (f facts) next() move {
 		return moveResume
 	case f.streaming && f.wantsOutput:
 		return moveSlice
-	case awaitsReader && takesInput && f.mayBuffer:
+	case f.awaitsReader() && takesInput && f.mayBuffer:
 		return moveBuffer
+	case f.awaitsReader() && takesInput && f.maySpool && (f.farBehind || f.streaming && !f.runnable):
+		return moveSpool
 	case f.behind && !f.multiRound && (f.inputEnded || f.farBehind):
 		return f.wait()
 	case f.runnable:
@@ -73,6 +77,9 @@ func (f facts) next() move {
 	}
 	return moveFeed
 }
+
+// awaitsReader reports whether further commands should wait until the client has read replies.
+func (f facts) awaitsReader() bool { return f.behind || f.streaming && f.full }
 
 // wait returns the move of a connection that can neither run a command nor keep input.
 func (f facts) wait() move {

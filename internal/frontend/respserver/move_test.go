@@ -6,7 +6,7 @@ func TestEveryMove(t *testing.T) {
 	var f facts
 	all := []*bool{
 		&f.aborted, &f.hungUp, &f.inputEnded, &f.quitting, &f.closing, &f.sent, &f.full, &f.runnable, &f.multiRound,
-		&f.awaitsOthers, &f.streaming, &f.wantsOutput, &f.behind, &f.farBehind, &f.holdsLittle, &f.mayBuffer,
+		&f.awaitsOthers, &f.streaming, &f.wantsOutput, &f.behind, &f.farBehind, &f.holdsLittle, &f.mayBuffer, &f.maySpool,
 	}
 	for bits := range 1 << len(all) {
 		for i, fact := range all {
@@ -18,18 +18,20 @@ func TestEveryMove(t *testing.T) {
 				t.Fatalf("%s: moves %d and %d for %+v", rule, m, taken, f)
 			}
 		}
-		reads := m == moveFeed || m == moveBuffer || m == moveDiscard
+		reads := m == moveFeed || m == moveBuffer || m == moveSpool || m == moveDiscard
 		idles := reads || m == moveWait || m == moveAwaitHangUp
 		runsNoMore := f.aborted || f.quitting || f.closing
 		check("a killed connection does nothing more", f.aborted && (m != moveEnd || taken != moveDiscard))
 		check("a full session is not fed", f.full && (m == moveFeed || taken == moveFeed))
 		check("input that could run is not dropped", (m == moveDiscard || taken == moveDiscard) && !runsNoMore && !f.inputEnded)
-		check("input that can't run is not kept", (m == moveBuffer || taken == moveBuffer) && runsNoMore)
+		check("input that can't run is not kept", (m == moveBuffer || m == moveSpool || taken == moveBuffer) && runsNoMore)
 		check("unchanged facts lead to the planned move", (m == moveFeed || m == moveBuffer) && taken != m && !f.multiRound)
 		check("an ended input is not watched", (reads || m == moveAwaitHangUp) && f.inputEnded)
 		check("a hang-up is awaited once", m == moveAwaitHangUp && f.hungUp)
 		check("no reply is cut off", m == moveEnd && !f.aborted && !(f.closing && f.sent))
 		check("buffering is bounded", m == moveBuffer && !f.holdsLittle && !f.mayBuffer)
+		check("spooling is bounded", m == moveSpool && !f.maySpool)
+		check("a client that must send before it reads can do so", idles && !reads && f.behind && f.farBehind && f.maySpool && !f.inputEnded && !f.multiRound)
 		check("only unread replies delay ready work", idles && f.runnable && !f.closing && !f.behind && !f.streaming)
 		check("nothing delays a cancellation", idles && f.awaitsOthers && f.runnable && !f.closing)
 		check("a wait for others notices the client's end", m == moveWait && f.awaitsOthers && !f.hungUp && !f.inputEnded)

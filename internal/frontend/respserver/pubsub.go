@@ -122,7 +122,7 @@ func (s *Server) enqueueMessage(to step.ConnID, m *pubsub.Message) bool {
 	c.mailbox.Lock()
 	c.mailbox.list = append(c.mailbox.list, m)
 	c.mailbox.bytes += len(m.Text)
-	first, overLimit := len(c.mailbox.list) == 1, c.mailbox.bytes+c.out.Pending() > s.cfg.MaxPubSubBytes
+	first, overLimit := len(c.mailbox.list) == 1, c.mailbox.bytes+c.unreadMessageBytes() > s.cfg.MaxPubSubBytes
 	c.mailbox.pending.Store(true)
 	c.mailbox.Unlock()
 	if overLimit {

@@ -13,22 +13,23 @@ const exemptBytes = 16 << 10
 // requestBudget applies backpressure to requests. It limits the bytes received and not yet replied to, over
 // all connections. While the budget is exhausted, a connection that holds more than exemptBytes is read only
 // during a turn. A turn completes one command: a connection that awaits replies waits for those instead, or one
-// pipeline could take any amount of memory. There are two kinds of turns, and each is given in the order of arrival:
+// pipeline could take any amount of memory. The rest of the command first arrives in the spool (input_spool.go), so
+// that no turn waits for a client. There are two kinds of turns:
 //
-//   - One connection at a time has the overdraft, for a command of any size. Several partly received commands could
-//     otherwise deadlock.
-//   - Modest commands share the reserve, so that they need not wait for slow uploads: see request_reserve.go.
+//   - Commands that have arrived get grants, which add up to half of the limit.
+//   - One connection at a time has the overdraft, in the order of arrival. It serves a command of any size, and also
+//     input that can't arrive first: while the spool is full, or from a client that awaits each QUEUED.
 type requestBudget struct {
 	configured int64
 	mu         struct {
 		sync.Mutex
-		limit     int64 // the part of configured that other budgets leave, including the reserve
+		limit     int64 // the part of configured that other budgets leave
 		used      int64
+		granted   int64
+		spooling  int64           // the sum of requestUsage.spooling
 		waiting   accountQueue    // are not read
 		overdraft *requestAccount // nil if it is free
 		next      accountQueue    // wait for the overdraft
-
-		forArrived, forArriving reserveHalf
 	}
 }
 
@@ -39,17 +40,23 @@ type requestAccount struct {
 
 	waits, awaitsOverdraft bool // it is in waiting; it is in next
 
-	turnCommand uint64       // usage.commands at the start of its latest turn
-	half        *reserveHalf // in which it waits or has its turn, or nil
-	claim       int64        // bytes that it asks of half
-	granted     int64        // bytes that it has of half; 0 while it waits
+	turnCommand uint64 // usage.commands at the start of its latest turn
+	granted     int64  // bytes
 }
 
-// requestUsage describes the requests that a connection holds. It is zero up to exemptBytes.
+// requestUsage describes the requests that a connection holds. Up to exemptBytes, only spooling is set.
 type requestUsage struct {
 	bytes    int64
 	commands uint64 // that the connection has received completely
 	busy     bool   // such commands await their replies, or fill a large transaction
+	spooling int64  // further bytes, on their way to the spool
+}
+
+// nextInput describes the input for which a connection needs memory.
+type nextInput struct {
+	awaitsReplies bool  // to earlier commands
+	arrived       int64 // bytes in the spool that complete its command or transaction; 0 if they don't
+	spools        bool  // the spool can take the rest
 }
 
 // accountQueue is a FIFO queue.
@@ -78,6 +85,7 @@ func (b *requestBudget) charge(a *requestAccount, now requestUsage) {
 	before := a.usage
 	a.usage = now
 	b.mu.used += now.bytes - before.bytes
+	b.mu.spooling += now.spooling - before.spooling
 	if now.bytes == 0 || now.commands != before.commands { // it has waited for an earlier command, if at all
 		b.stopWaitingLocked(a)
 	}
@@ -85,8 +93,6 @@ func (b *requestBudget) charge(a *requestAccount, now requestUsage) {
 	hasTurn := b.mu.overdraft == a || a.granted > 0
 	if hasTurn && (answered || now.bytes <= before.bytes/4) {
 		b.endTurnLocked(a)
-	} else if now.busy {
-		b.trimGrantLocked(a)
 	}
 	exhausted := !b.hasRoomLocked(0) && b.mu.overdraft != nil
 	if now.bytes < before.bytes && !exhausted {
@@ -102,21 +108,28 @@ func (b *requestBudget) yield(a *requestAccount) {
 	b.endTurnLocked(a)
 }
 
-// mayRead reports whether a connection may be read without the reserve. If not, the budget wakes it later.
-func (b *requestBudget) mayRead(a *requestAccount, awaitsReplies bool) bool {
+// mayRead reports whether a connection's session may get more input. If not, the budget wakes it later, unless it is to
+// spool that input.
+func (b *requestBudget) mayRead(a *requestAccount, next nextInput) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if !next.awaitsReplies {
+		b.updateGrantLocked(a, next.arrived)
+	}
 	switch {
 	case b.hasRoomLocked(a.usage.bytes): // its buffer may double
 		b.stopWaitingLocked(a)
-		b.leaveReserveLocked(a)
-		if awaitsReplies { // its pipeline may never drain
+		if next.awaitsReplies { // its pipeline may never drain
 			b.endTurnLocked(a)
 		}
 		return true
-	case awaitsReplies:
-	case b.mu.overdraft == a:
+	case next.awaitsReplies:
+	case b.mu.overdraft == a, a.granted > 0 && a.usage.bytes <= maxGrantFactor*a.granted:
+		b.stopWaitingLocked(a)
 		return true
+	case next.spools:
+		b.stopWaitingLocked(a)
+		return false
 	case b.mu.overdraft == nil:
 		b.lendOverdraftLocked(a)
 		return true
@@ -129,9 +142,46 @@ func (b *requestBudget) mayRead(a *requestAccount, awaitsReplies bool) bool {
 	return false
 }
 
-// hasRoomLocked reports whether that many more bytes fit outside the reserve.
+// maxGrantFactor is how many times its grant a connection may hold: a buffer doubles, and a transaction copies from it.
+// One of short commands takes still more, and then needs the overdraft.
+const maxGrantFactor = 3
+
+// updateGrantLocked gives a grant to a connection whose command has arrived, and takes it from any other. A grant leaves
+// as much free as it takes, up to an eighth, so a short command need not wait for long ones.
+func (b *requestBudget) updateGrantLocked(a *requestAccount, arrived int64) {
+	claim, limit := a.usage.bytes+arrived, b.mu.limit/2
+	hasTurn := a.granted > 0 || b.mu.overdraft == a
+	switch {
+	case arrived == 0:
+		b.returnGrantLocked(a)
+	case !hasTurn && b.mu.granted+claim+min(claim, limit/8) <= limit:
+		a.granted, a.turnCommand = claim, a.usage.commands
+		b.mu.granted += claim
+	}
+}
+
+func (b *requestBudget) returnGrantLocked(a *requestAccount) {
+	if a.granted > 0 {
+		b.mu.granted -= a.granted
+		a.granted = 0
+		b.wakeWaitingLocked()
+	}
+}
+
+// spoolingShare is the fraction of the budget for input on its way to the spool, and of that for one connection.
+const spoolingShare = 8
+
+// hasRoomLocked reports whether that many more bytes fit without a turn.
 func (b *requestBudget) hasRoomLocked(bytes int64) bool {
-	return b.mu.used+bytes <= step.WithoutReserve(b.mu.limit)
+	return b.mu.used+bytes <= b.mu.limit-b.mu.limit/spoolingShare
+}
+
+// mayHoldForSpool reports whether a connection may add to that many bytes that the spool has yet to write.
+func (b *requestBudget) mayHoldForSpool(bytes int64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	limit := b.configured / spoolingShare
+	return bytes <= exemptBytes || bytes < limit/spoolingShare && b.mu.spooling < limit
 }
 
 func (b *requestBudget) lendOverdraftLocked(a *requestAccount) {
@@ -139,9 +189,9 @@ func (b *requestBudget) lendOverdraftLocked(a *requestAccount) {
 	b.mu.overdraft, a.turnCommand = a, a.usage.commands
 }
 
-// endTurnLocked passes on the overdraft and the part of the reserve that the connection has.
+// endTurnLocked passes on the overdraft and the grant that the connection has.
 func (b *requestBudget) endTurnLocked(a *requestAccount) {
-	b.leaveReserveLocked(a)
+	b.returnGrantLocked(a)
 	if b.mu.overdraft != a {
 		return
 	}
@@ -161,12 +211,9 @@ func (b *requestBudget) stopWaitingLocked(a *requestAccount) {
 		b.mu.next.remove(a)
 	}
 	a.waits, a.awaitsOverdraft = false, false
-	if a.granted == 0 {
-		b.leaveReserveLocked(a)
-	}
 }
 
-// wakeWaitingLocked lets the waiting connections ask again. They keep their places in the queues for turns.
+// wakeWaitingLocked lets the waiting connections ask again. They keep their places in the queue for the overdraft.
 func (b *requestBudget) wakeWaitingLocked() {
 	for _, a := range b.mu.waiting {
 		a.waits = false
@@ -175,24 +222,27 @@ func (b *requestBudget) wakeWaitingLocked() {
 	b.mu.waiting = nil
 }
 
-// underPressure reports whether any connection is waiting for the budget.
-func (b *requestBudget) underPressure() bool {
+// findObstacle returns the holder of the overdraft if another connection waits for it, and otherwise nil.
+func (b *requestBudget) findObstacle() *requestAccount {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return len(b.mu.waiting) > 0
+	if len(b.mu.next) == 0 {
+		return nil
+	}
+	return b.mu.overdraft
 }
 
-// underHalf reports whether less than half of the budget is used.
-func (b *requestBudget) underHalf() bool {
+// underHalf reports whether less than half of the budget would be used with that many more bytes.
+func (b *requestBudget) underHalf(bytes int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.mu.used < b.configured/2
+	return b.mu.used+bytes < b.configured/2
 }
 
 func (b *requestBudget) used() int64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.mu.used
+	return b.mu.used + b.mu.spooling
 }
 
 // chargeRequestsLocked sets the connection's charge to the request budget.
@@ -203,22 +253,33 @@ func (c *Conn) chargeRequestsLocked() {
 		now = requestUsage{bytes: int64(held), commands: s.CommandsReceived()}
 		now.busy = s.CommandBytes() > 0 || s.TransactionBytes() > 0
 	}
+	if in := c.mu.spooled; in != nil {
+		now.spooling = int64(in.queue.Usage().Memory)
+	}
 	if now != c.mu.requestCharge {
 		c.mu.requestCharge = now
 		c.server.requests.charge(&c.account, now)
 	}
 }
 
-// admitReadLocked reports whether the request budget lets the connection read. If not, the budget wakes it later.
-func (c *Conn) admitReadLocked() bool {
-	s := c.mu.session
-	awaitsReplies := s.CommandBytes() > 0 && !s.WantsSlice() // a long reply waits for the client
-	exempt := c.mu.requestCharge.bytes == 0
-	admitted := exempt || c.server.requests.mayRead(&c.account, awaitsReplies) || c.claimReserveLocked()
-	wasThrottled := c.throttled.Swap(!admitted)
-	if admitted && wasThrottled {
-		c.resumed.Store(monoMillis())
-		c.mu.recheck.stop()
+// awaitsRepliesLocked reports whether commands wait for the core. A long reply waits for the client instead.
+func (c *Conn) awaitsRepliesLocked() bool {
+	return c.mu.session.CommandBytes() > 0 && !c.mu.session.WantsSlice()
+}
+
+// mustYieldLocked reports whether a connection's turn would wait for a client: for another one, which may need that turn,
+// or for its own to read. An open transaction keeps its turn, or any number of them could grow.
+func (c *Conn) mustYieldLocked(f facts, m move) bool {
+	if c.mu.requestCharge.bytes == 0 {
+		return false
 	}
-	return admitted
+	usesTurn := m == moveResume || c.awaitsRepliesLocked() || c.mu.session.TransactionBytes() > 0
+	return f.awaitsOthers || f.awaitsReader() && !usesTurn
+}
+
+func (c *Conn) setThrottled(throttled bool) {
+	wasThrottled := c.throttled.Swap(throttled)
+	if wasThrottled && !throttled {
+		c.resumed.Store(monoMillis())
+	}
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/distributedstorage/ds/internal/frontend/resp"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -23,15 +22,17 @@ func openAccount(b *requestBudget, bytes int64) *testAccount {
 	return a
 }
 
+func (b *requestBudget) underPressure() bool { return b.findObstacle() != nil }
+
 func TestRequestBackpressureStopsLargeSenders(t *testing.T) {
 	var b requestBudget
 	b.init(100_000)
 	big, other := openAccount(&b, 90_000), openAccount(&b, 80_000)
-	require.Equal(t, b.mayRead(&big.requestAccount, false), true)
-	require.Equal(t, b.mayRead(&other.requestAccount, false), false)
+	require.Equal(t, b.mayRead(&big.requestAccount, nextInput{}), true)
+	require.Equal(t, b.mayRead(&other.requestAccount, nextInput{}), false)
 	b.charge(&big.requestAccount, requestUsage{})
 	require.Equal(t, other.woken, 1)
-	require.Equal(t, b.mayRead(&other.requestAccount, false), true)
+	require.Equal(t, b.mayRead(&other.requestAccount, nextInput{}), true)
 	require.Equal(t, b.used(), 80_000)
 }
 
@@ -41,13 +42,13 @@ func TestOverdraftEndsWithItsCommand(t *testing.T) {
 	var b requestBudget
 	b.init(value)
 	first, second := openAccount(&b, value), openAccount(&b, rest)
-	require.Equal(t, b.mayRead(&first.requestAccount, false), true)
+	require.Equal(t, b.mayRead(&first.requestAccount, nextInput{}), true)
 	b.charge(&first.requestAccount, requestUsage{bytes: value + rest, commands: 1, busy: true})
-	require.Equal(t, b.mayRead(&first.requestAccount, true), false)
-	require.Equal(t, b.mayRead(&second.requestAccount, false), false)
+	require.Equal(t, b.mayRead(&first.requestAccount, nextInput{awaitsReplies: true}), false)
+	require.Equal(t, b.mayRead(&second.requestAccount, nextInput{}), false)
 	b.charge(&first.requestAccount, requestUsage{bytes: rest, commands: 1})
 	require.Equal(t, second.woken, 1)
-	require.Equal(t, b.mayRead(&second.requestAccount, false), true)
+	require.Equal(t, b.mayRead(&second.requestAccount, nextInput{}), true)
 }
 
 // A pipeline that fits into the budget need never drain, so it must not keep the overdraft from a large value.
@@ -56,12 +57,12 @@ func TestSteadyPipelinePassesTheOverdraft(t *testing.T) {
 	var b requestBudget
 	b.init(limit)
 	steady, large, other := openAccount(&b, pipeline), openAccount(&b, limit/2), openAccount(&b, limit)
-	require.Equal(t, b.mayRead(&steady.requestAccount, false), true)
+	require.Equal(t, b.mayRead(&steady.requestAccount, nextInput{}), true)
 	b.charge(&steady.requestAccount, requestUsage{bytes: pipeline, commands: 1, busy: true})
 	b.charge(&other.requestAccount, requestUsage{})
-	require.Equal(t, b.mayRead(&large.requestAccount, false), false)
-	require.Equal(t, b.mayRead(&steady.requestAccount, true), true)
-	require.Equal(t, b.mayRead(&large.requestAccount, false), true)
+	require.Equal(t, b.mayRead(&large.requestAccount, nextInput{}), false)
+	require.Equal(t, b.mayRead(&steady.requestAccount, nextInput{awaitsReplies: true}), true)
+	require.Equal(t, b.mayRead(&large.requestAccount, nextInput{}), true)
 }
 
 // A connection that asks at the right moment must not pass those that have waited for the overdraft.
@@ -72,7 +73,7 @@ func TestOverdraftIsPassedInOrder(t *testing.T) {
 	var all []*testAccount
 	for i := range 4 {
 		all = append(all, openAccount(&b, holds))
-		require.Equal(t, b.mayRead(&all[i].requestAccount, false), i == 0)
+		require.Equal(t, b.mayRead(&all[i].requestAccount, nextInput{}), i == 0)
 	}
 	b.charge(&all[1].requestAccount, requestUsage{}) // it disconnects
 	all = slices.Delete(all, 1, 2)
@@ -82,28 +83,28 @@ func TestOverdraftIsPassedInOrder(t *testing.T) {
 		b.charge(&holder.requestAccount, requestUsage{})
 		require.Equal(t, next.woken, 1)
 		b.charge(&holder.requestAccount, requestUsage{bytes: holds})
-		require.Equal(t, b.mayRead(&holder.requestAccount, false), false)
+		require.Equal(t, b.mayRead(&holder.requestAccount, nextInput{}), false)
 		for _, a := range all {
-			require.Equal(t, b.mayRead(&a.requestAccount, false), a == next)
+			require.Equal(t, b.mayRead(&a.requestAccount, nextInput{}), a == next)
 		}
 	}
 }
 
-// The reserve is a part of the limit, and other commands leave it free.
-func TestReserveComesOutOfTheBudget(t *testing.T) {
-	const limit, holds, length = 64 << 20, 20_000, 1 << 20
+// Grants take half of the limit, and long commands leave a part of that to short ones.
+func TestGrantsLeaveRoomForShortCommands(t *testing.T) {
+	const limit, holds = 64 << 20, 20_000
 	var b requestBudget
 	b.init(limit)
-	require.Equal(t, b.mayRead(&openAccount(&b, limit/8*7).requestAccount, false), true) // with the overdraft
-	admitted := 0
-	for i := range 100 {
-		a := &openAccount(&b, holds).requestAccount
-		require.Equal(t, b.mayRead(a, false), false)
-		if b.mayUseReserve(a, resp.PartialCommand{Received: holds, Announced: length, Final: true}, i%2 == 0) {
-			admitted += length
+	require.Equal(t, b.mayRead(&openAccount(&b, limit).requestAccount, nextInput{}), true) // with the overdraft
+	countGrants := func(length int64) (n int) {
+		for b.mayRead(&openAccount(&b, holds).requestAccount, nextInput{arrived: length - holds}) {
+			n++
 		}
+		return n
 	}
-	require.Equal(t, admitted, limit/8)
+	require.Equal(t, countGrants(4<<20), 7)
+	require.Equal(t, countGrants(1<<20), 3)
+	require.Equal(t, countGrants(1<<18), 3)
 }
 
 // A blocked client may wait for a push that needs the overdraft.
@@ -112,7 +113,9 @@ func TestBlockedClientPassesTheOverdraft(t *testing.T) {
 	worker, producer := dial(t, s), dial(t, s)
 	e.holdReplies()
 	key, value := strings.Repeat("k", 2*exemptBytes), strings.Repeat("v", 1<<18)
-	worker.send(fmt.Sprintf("*3\r\n$5\r\nBLPOP\r\n$%d\r\n%s", len(key), key))
+	worker.send(fmt.Sprintf("*4\r\n$5\r\nBLPOP\r\n$%d\r\n%s", len(key), key))
+	require.Eventually(t, "the read", func() bool { return s.requests.used() > 0 })
+	worker.send(fmt.Sprintf("\r\n$%d\r\n%s", len(key), key)) // which the spool refuses
 	require.Eventually(t, "the overdraft", func() bool {
 		s.requests.mu.Lock()
 		defer s.requests.mu.Unlock()

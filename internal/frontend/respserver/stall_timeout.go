@@ -7,8 +7,14 @@ import (
 
 // A client that holds buffer memory must make progress, by reading replies or completing its request.
 // Otherwise it is disconnected after Config.StallTimeout (a minute), or after
-// Config.StallTimeoutUnderPressure (a second) if another client waits for the memory. So a stalled client
-// never delays others for long.
+// Config.StallTimeoutUnderPressure (a second) if another client waits for memory that the spool can't
+// free. So a stalled client never delays others for long.
+
+// deadlockMillis is how long a client may read nothing while the spool refuses the rest of its pipeline.
+const deadlockMillis = 3000
+
+// maxKernelGrowth is the output that a full socket may still take although its client reads nothing.
+const maxKernelGrowth = 8 << 20
 
 // progress tracks a client's progress. Server.stalls guards it.
 type progress struct {
@@ -29,6 +35,7 @@ type stall struct {
 	// inTransaction means that the client only holds a large open transaction, which matters only under
 	// pressure.
 	inTransaction bool
+	deadlocked    bool // the client must send more than the spool takes before it reads
 }
 
 // closeStalled disconnects the clients that have been stalled for too long. now is in milliseconds since
@@ -38,7 +45,7 @@ func (s *Server) closeStalled(now int64) {
 	defer s.stalls.Unlock()
 	late := now-s.stalls.lastCheck > s.cfg.reapInterval.Milliseconds()*3/2
 	s.stalls.lastCheck = now
-	lacksRequests, lacksReplies := s.requests.underPressure(), false
+	obstacle, lacksReplies := s.requests.findObstacle(), false
 	holders := map[*Conn]string{} // the stalled clients that hold replies, with their reasons
 	for _, c := range s.listMemoryHolders() {
 		if late { // the router itself was paused, so no client could make progress
@@ -49,10 +56,14 @@ func (s *Server) closeStalled(now int64) {
 		switch stalled := st.millis >= s.cfg.StallTimeoutUnderPressure.Milliseconds(); {
 		case st.millis >= s.cfg.StallTimeout.Milliseconds() && !st.inTransaction:
 			c.close(st.reason)
-		case stalled && lacksRequests && st.requests > 0:
+		case st.deadlocked && st.millis >= deadlockMillis:
+			c.close(st.reason)
+		case stalled && obstacle == &c.account:
 			c.close(st.reason + reasonPressure)
 		case stalled && st.replies > 0:
-			holders[c] = st.reason
+			if c.keepsReplyMemory() {
+				holders[c] = st.reason
+			}
 		case waits:
 			lacksReplies = true
 		}
@@ -79,8 +90,8 @@ func (c *Conn) checkReplyWait() bool {
 func (c *Conn) measureStall(now int64) (st stall) {
 	c.mu.Lock()
 	c.updateChargeLocked()
-	unread, unsent := c.out.Pending(), c.mu.session.HasPartialCommand() && !c.awaitsRouterLocked()
-	if c.delaysOutputLocked() {
+	unread, unsent := c.out.Pending(), c.hasPartialCommandLocked() && !c.awaitsRouterLocked()
+	if c.delaysOutputLocked() || c.awaitsSpoolLocked() {
 		unread = 0
 	} else if c.mu.finished {
 		unread += c.socket.UnsentBytes()
@@ -91,6 +102,7 @@ func (c *Conn) measureStall(now int64) (st stall) {
 	if st.replies = c.unreadRepliesLocked(); st.replies <= exemptBytes {
 		st.replies = 0
 	}
+	c.nameStallLocked(&st, unread)
 	c.mu.Unlock()
 	if unread == 0 && !unsent && !st.inTransaction {
 		c.progress = progress{since: now}
@@ -102,10 +114,32 @@ func (c *Conn) measureStall(now int64) (st stall) {
 		c.progress = progress{goal: moved + more, queuedGoal: queued + more, since: now}
 	}
 	st.millis = now - max(c.progress.since, c.resumed.Load())
-	if st.reason = reasonStalled; unread > 0 {
+	return st
+}
+
+// nameStallLocked sets the reason of a client's stall. A client that has read during its pipeline may only be pausing, and
+// so may one that has found the spool full from the start.
+func (c *Conn) nameStallLocked(st *stall, unread int) {
+	switch in := c.mu.spooled; {
+	case unread == 0:
+		st.reason = reasonStalled
+	case in != nil && in.isStuck() && c.socket.HasUnreadData():
+		st.reason = reasonSpoolFull
+		usesSpool := in.queue.Usage().Disk > 0 || c.out.Backlog().Disk > 0
+		st.deadlocked = usesSpool && c.out.Written()-in.written <= maxKernelGrowth
+	default:
 		st.reason = reasonNotReading
 	}
-	return st
+}
+
+func (c *Conn) hasPartialCommandLocked() bool {
+	s, in := c.mu.session, c.mu.spooled
+	return s.HasPartialCommand() || in != nil && in.queue.Len() > 0 && !s.Full()
+}
+
+// awaitsSpoolLocked reports whether the disk keeps the client from reading, or from sending the rest of its pipeline.
+func (c *Conn) awaitsSpoolLocked() bool {
+	return c.out.AwaitsDisk() || c.overflows.Load() && c.server.spool.IsFrozen()
 }
 
 // awaitsRouterLocked reports whether the client's input is held up by the router, which applies backpressure or

@@ -17,6 +17,9 @@ func set(key string, size int) string {
 	return fmt.Sprintf("*3\r\n$3\r\nSET\r\n$%d\r\n%s\r\n$%d\r\n", len(key), key, size)
 }
 
+// beyondGrants is a command that needs the overdraft of a budget of 1 MiB.
+var beyondGrants = set("a", 600_000) + strings.Repeat("a", 600_000) + "\r\n"
+
 // halfSent connects a client that stops in the middle of a 3 MiB SET.
 func halfSent(t *testing.T, s *Server) {
 	t.Helper()
@@ -25,7 +28,7 @@ func halfSent(t *testing.T, s *Server) {
 	require.Eventually(t, "the bytes to arrive", func() bool { return s.ConnCount() == 1 && s.connections()[0].received.Load() == int64(len(sent)) })
 }
 
-// A client has a minute to complete a command, but only a second once another client waits for the memory.
+// Without a spool, a client has a minute to complete a command, but only a second once another waits for the memory.
 func TestIncompleteCommandsTimeOut(t *testing.T) {
 	events := make(chan Event, 10)
 	s, _ := startPort(t, func(c *Config) {
@@ -41,7 +44,7 @@ func TestIncompleteCommandsTimeOut(t *testing.T) {
 		t.Fatal("disconnected without memory pressure")
 	}
 	k := dial(t, s)
-	k.send(set("a", 100_000) + strings.Repeat("a", 100_000) + "\r\n")
+	k.send(beyondGrants)
 	require.Eventually(t, "memory pressure", s.requests.underPressure)
 	s.closeStalled(now + minute - 1)
 	k.want("+OK")
@@ -137,11 +140,11 @@ func TestOpenTransactionUnderPressure(t *testing.T) {
 		s.closeStalled(now)
 		return !holder.aborted.Load()
 	}
-	if !survives(8000, 0) || !survives(0, minute) {
+	if !survives(8000, 0) || !survives(100, 0) || !survives(0, minute) {
 		t.Fatal("disconnected without memory pressure")
 	}
 	other := dial(t, s)
-	other.send(set("a", 100_000) + strings.Repeat("a", 100_000) + "\r\n")
+	other.send(beyondGrants)
 	require.Eventually(t, "memory pressure", s.requests.underPressure)
 	for range 5 {
 		if !survives(100, second) { // the pace of a distant client that awaits each QUEUED

@@ -21,8 +21,8 @@ type tlsState struct {
 const (
 	// recordBytes is the maximum plaintext size of a TLS record.
 	recordBytes = 16 << 10
-	// maxEncryptBytes is the most plaintext that is encrypted at a time.
-	maxEncryptBytes = 256 << 10
+	// maxEncryptBytes is the most plaintext that is encrypted at a time. A slow peer keeps that much ciphertext in memory.
+	maxEncryptBytes = 64 << 10
 	// maxIdleCiphertext is the largest ciphertext buffer that is retained for reuse.
 	maxIdleCiphertext = 32 << 10
 )

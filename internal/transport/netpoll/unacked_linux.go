@@ -26,15 +26,6 @@ func (s *Socket) HasUnreadData() bool {
 	return s.UnreadBytes() > 0
 }
 
-// HasArrived reports whether n bytes of input can be read without waiting for the peer. With TLS it may be early by
-// one record, because the start of a record may have left the kernel.
-func (s *Socket) HasArrived(n int) bool {
-	if s.tls != nil {
-		n -= recordBytes
-	}
-	return s.UnreadBytes() >= max(1, n)
-}
-
 func (s *Socket) queuedBytes(request uint) int {
 	if !s.ref() {
 		return 0

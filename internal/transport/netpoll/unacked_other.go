@@ -13,6 +13,3 @@ func (s *Socket) UnreadBytes() int { return 0 }
 
 // HasUnreadData returns false: see UnreadBytes.
 func (s *Socket) HasUnreadData() bool { return false }
-
-// HasArrived returns false: see UnreadBytes.
-func (s *Socket) HasArrived(int) bool { return false }

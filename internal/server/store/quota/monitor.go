@@ -10,13 +10,10 @@ import (
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
 const (
-	// New records are refused while free disk space is below a reserve, because freeing space needs space
-	// itself. The reserve is maxReserve bytes, or 1/reserveDivisor of a small disk.
-	maxReserve     = 128 << 20
-	reserveDivisor = 16
 	// Disk usage is polled every pollInterval. It is also polled once 1/pollDivisor of the free space above
 	// the reserve has been written, since other processes may be writing too.
 	pollInterval = 250 * time.Millisecond
@@ -124,7 +121,7 @@ func (r *Monitor) PollDisk() {
 		r.reserve, r.free = 0, math.MaxInt64
 		return
 	}
-	r.reserve, r.free = int64(min(maxReserve, u.TotalBytes/reserveDivisor)), int64(u.AvailBytes)
+	r.reserve, r.free = hostfs.ComputeReserve(u), int64(u.AvailBytes)
 	r.total = int64(u.TotalBytes)
 	r.disk.limit, r.disk.slack = r.total-r.reserve, r.reserve/8
 	r.setUsage(&r.disk, r.total-r.free)

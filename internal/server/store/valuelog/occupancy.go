@@ -1,14 +1,17 @@
 package valuelog
 
-import "github.com/distributedstorage/ds/internal/kv/wire"
+import (
+	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/sys/hostfs"
+)
 
 // measureOccupancy returns the figures from which the router decides whether a cache must evict keys.
 func (s *Store) measureOccupancy() wire.Occupancy {
 	s.quota.PollDisk()
 	if !s.log.pool.deletion.busy { // segments that are being deleted are neither spare nor free
 		reserved := reservedSegments * s.log.segmentSize(0)
-		tails := s.maintenance.trimmableBytes()
-		s.diskRoom = s.quota.ComputeDiskRoom(s.log.used + tails + max(0, s.log.pool.spareBytes()-reserved))
+		reclaimable := s.maintenance.trimmableBytes() + hostfs.Borrowed(s.diskID).Load()
+		s.diskRoom = s.quota.ComputeDiskRoom(s.log.used + reclaimable + max(0, s.log.pool.spareBytes()-reserved))
 	}
 	// The router takes the difference between the disk's size and the room for other programs' files.
 	usable := max(s.quota.DiskSize()-s.maintenance.checkpointer.fileBytes(), s.quota.DiskReserve())

@@ -1,0 +1,178 @@
+package respserver
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/frontend/resp"
+	"github.com/distributedstorage/ds/internal/transport/netpoll"
+	"github.com/distributedstorage/ds/internal/transport/spool"
+)
+
+// spooledInput extends the kernel's receive buffer of a connection that gets no memory for its input: the rest of a
+// command while the request budget is full, or of a pipeline whose client does not read yet. While it exists, all input
+// passes through it. The connection's lock guards it.
+type spooledInput struct {
+	spoolUser
+	queue   *spool.Queue
+	framer  *resp.Framer
+	ended   bool        // the socket has no more input
+	isFull  atomic.Bool // the socket is not read until the queue has freed its memory
+	written int64       // the position of the output at the start
+
+	loading bool
+	loaded  []byte // the first bytes of the queue, once the request budget has admitted them
+}
+
+// IsDue implements spool.Owner.
+func (in *spooledInput) IsDue(waited time.Duration) bool {
+	return in.isFull.Load() || waited >= spool.Delay
+}
+
+// isStuck reports whether the disk does not take the input that it must.
+func (in *spooledInput) isStuck() bool {
+	return in.isFull.Load() && (in.queue.Usage().Refused || in.conn.server.spool.IsFrozen())
+}
+
+// awaitsClient reports whether the session's current command or transaction is still arriving.
+func (in *spooledInput) awaitsClient() bool {
+	return in.framer.CountRest() == 0 && (in.framer.ExpectsMore() || in.queue.Len() == 0) && !in.ended
+}
+
+func (c *Conn) openSpoolLocked() {
+	if c.mu.spooled == nil {
+		in := &spooledInput{spoolUser: spoolUser{c}, framer: c.mu.session.NewFramer(), written: c.out.Written()}
+		in.queue = c.server.spool.NewQueue(in)
+		c.mu.spooled = in
+	}
+}
+
+// closeSpoolLocked drops any spooled input.
+func (c *Conn) closeSpoolLocked() {
+	in := c.mu.spooled
+	if in == nil {
+		return
+	}
+	c.mu.spooled = nil
+	in.queue.Close()
+	if in.ended {
+		c.mu.session.End()
+	}
+}
+
+// settleSpoolLocked drops input that can no longer run, and decides whether the spool takes more.
+func (c *Conn) settleSpoolLocked() {
+	in := c.mu.spooled
+	if in == nil {
+		return
+	}
+	if c.mu.session.Quitting() {
+		c.closeSpoolLocked()
+		return
+	}
+	isFull := !c.server.requests.mayHoldForSpool(int64(in.queue.Usage().Memory))
+	wasFull := in.isFull.Swap(isFull)
+	if isFull && !wasFull {
+		c.server.spool.Wake()
+	}
+}
+
+// maySpoolLocked reports whether the socket may be read into the spool.
+func (c *Conn) maySpoolLocked() bool {
+	if in := c.mu.spooled; in != nil {
+		return !in.ended && !in.isFull.Load()
+	}
+	return c.mu.session.IsAuthenticated()
+}
+
+// endInputLocked ends the session's input, behind any that is spooled.
+func (c *Conn) endInputLocked() {
+	if in := c.mu.spooled; in != nil && in.queue.Len() > 0 {
+		in.ended = true
+		c.mu.session.HangUp()
+		return
+	}
+	c.closeSpoolLocked()
+	c.mu.session.End()
+}
+
+// describeInputLocked returns the facts from which the request budget decides.
+func (c *Conn) describeInputLocked() nextInput {
+	s, in := c.mu.session, c.mu.spooled
+	next := nextInput{awaitsReplies: c.awaitsRepliesLocked()}
+	switch {
+	case in == nil:
+		next.spools = s.IsAuthenticated()
+	case in.awaitsClient():
+		next.spools = !in.isStuck()
+	case in.framer.CountRest() > 0:
+		next.arrived = in.framer.CountRest()
+	case s.StaysSmallTransaction(in.queue.Len()): // its client may await QUEUED
+		next.arrived = int64(in.queue.Len())
+	}
+	return next
+}
+
+// planFeedLocked returns the move of a session that wants input. If that is a wait, the request budget or the spool wakes
+// the connection later.
+func (c *Conn) planFeedLocked() move {
+	in, next := c.mu.spooled, c.describeInputLocked()
+	if in != nil && in.loaded != nil {
+		return moveUnspool
+	}
+	exempt := c.mu.requestCharge.bytes == 0
+	admitted := exempt || c.server.requests.mayRead(&c.account, next)
+	isSpooled := in != nil && in.queue.Len() > 0
+	switch {
+	case admitted && !isSpooled:
+		c.closeSpoolLocked()
+		return moveFeed
+	case admitted && !next.spools:
+		return c.loadLocked(in)
+	case !isSpooled && next.awaitsReplies: // they free its memory
+		return moveWait
+	case next.arrived == 0 && c.maySpoolLocked():
+		return moveSpool
+	}
+	return moveWait
+}
+
+// loadLocked makes the first spooled bytes ready for the session. Another goroutine reads those on disk.
+func (c *Conn) loadLocked(in *spooledInput) move {
+	in.loaded = in.queue.Peek()
+	if in.loaded != nil {
+		return moveUnspool
+	}
+	if !in.loading {
+		in.loading = true
+		go c.loadFromDisk(in)
+	}
+	return moveWait
+}
+
+func (c *Conn) loadFromDisk(in *spooledInput) {
+	b, err := in.queue.Load(new([spool.BlockBytes]byte))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	in.loading, in.loaded = false, b
+	if err != nil && c.mu.spooled == in {
+		c.close(reasonSpoolFailed)
+	}
+	c.socket.Wake()
+}
+
+// unspoolLocked feeds the loaded bytes to the session, and reports whether there were any.
+func (c *Conn) unspoolLocked(t *netpoll.Batch) bool {
+	in := c.mu.spooled
+	if in == nil || in.loaded == nil {
+		return false
+	}
+	c.feedLocked(t, in.loaded)
+	in.framer.Take(len(in.loaded))
+	in.queue.Discard(len(in.loaded))
+	in.loaded = nil
+	if in.queue.Len() == 0 {
+		c.closeSpoolLocked()
+	}
+	return true
+}

@@ -1,0 +1,148 @@
+//go:build !portable
+
+package respserver
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
+	"github.com/distributedstorage/ds/internal/test/spooldisk"
+)
+
+// startSpoolingPort starts a port with small budgets, whose stalls the test checks.
+func startSpoolingPort(t *testing.T, disk *spooldisk.Disk) (*Server, *mapEngine, chan Event) {
+	events := make(chan Event, 1000)
+	s, engine := startPort(t, func(c *Config) {
+		disableReaper(c)
+		collectEvents(events)(c)
+		c.Settings.RequestBytes, c.Settings.ReplyBytes, c.SpoolDisk = 8<<20, 1<<20, disk
+		c.MaxOutput, c.MaxPubSubBytes, c.LongestReply, c.Limits.MaxValue = 2<<20, 1<<20, 16<<20, 16<<20
+	})
+	return s, engine, events
+}
+
+func encodeSet(size int) string { return encodeCommand("SET", "k", strings.Repeat("v", size)) }
+
+func encodeMSet(n, size int) string {
+	return encodeCommand(strings.Fields("MSET" + strings.Repeat(" k "+strings.Repeat("v", size), n))...)
+}
+
+// Uploads that pause have the budget and the overdraft. Commands of any size still run, and no upload is disconnected.
+func TestPausedUploadsDelayNoCommand(t *testing.T) {
+	for name, upload := range map[string]string{
+		"large": encodeSet(1 << 20), "medium": encodeSet(100_000),
+		"many short values": encodeMSet(1000, 1000), "many medium values": encodeMSet(20, 30_000),
+		"transaction": "MULTI\r\n" + strings.Repeat(encodeSet(100_000), 10),
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, _, _ := startSpoolingPort(t, spooldisk.New(1<<30))
+			require.Equal(t, s.requests.mayRead(&openAccount(&s.requests, 8<<20).requestAccount, nextInput{}), true)
+			for range 20 {
+				dial(t, s).send(upload[:len(upload)-100])
+			}
+			k, now := dial(t, s), monoMillis()
+			for size := 1000; size < 3<<20; size *= 2 {
+				k.send(encodeSet(size) + encodeMSet(size/1000, 1000) + "MULTI\r\n" + encodeSet(size) + "EXEC\r\n")
+				k.want("+OK", "+OK", "+OK", "+QUEUED", "*1", "+OK")
+				checkStalls(s, &now, 1)
+			}
+			k.expect("MULTI", "+OK")
+			k.send(encodeSet(100_000))
+			k.want("+QUEUED")
+			k.expect("EXEC", "*1", "+OK")
+			require.Equal(t, s.ConnCount()-countAborted(s), 21)
+			checkStalls(s, &now, 60)
+			require.Eventually(t, "the stall timeout", func() bool {
+				checkStalls(s, &now, 1)
+				return s.ConnCount() == 1 && s.Stats().SpoolBytes == 0
+			})
+		})
+	}
+}
+
+const unreadValueBytes = 12 << 20 // the kernel buffers a part
+
+// leaveValueUnread makes a client request a long value, and waits until its socket is full.
+func leaveValueUnread(t *testing.T, s *Server, k *testClient) *Conn {
+	_ = k.conn.(*net.TCPConn).SetReadBuffer(128 << 10)
+	k.send(encodeSet(unreadValueBytes))
+	k.want("+OK")
+	k.send("GET k\r\n")
+	c := s.connections()[0]
+	require.Eventually(t, "a full socket", c.out.AwaitsPeer)
+	return c
+}
+
+func awaitSpooled(t *testing.T, c *Conn) {
+	require.Eventually(t, "the spool", func() bool { return c.outputMemory() == 0 && c.out.AwaitsPeer() })
+}
+
+func TestSpooledRepliesAreNoMessages(t *testing.T) {
+	s, _, _ := startSpoolingPort(t, spooldisk.New(1<<30))
+	k := dial(t, s)
+	k.send("HELLO 3\r\nSUBSCRIBE c\r\n")
+	for k.line() != "c" {
+	}
+	k.want(":1")
+	awaitSpooled(t, leaveValueUnread(t, s, k))
+	dial(t, s).expect("PUBLISH c text", ":1")
+	k.want(fmt.Sprint("$", unreadValueBytes), strings.Repeat("v", unreadValueBytes), ">3")
+}
+
+func TestUnreadableSpoolClosesItsClient(t *testing.T) {
+	disk := spooldisk.New(1 << 30)
+	s, _, events := startSpoolingPort(t, disk)
+	k := dial(t, s)
+	awaitSpooled(t, leaveValueUnread(t, s, k))
+	disk.Corrupts.Store(true)
+	k.line()
+	got, _ := io.ReadAll(k.in)
+	require.Equal(t, strings.Trim(string(got), "v"), "")
+	require.Equal(t, (<-events).Kind, EventSpoolFailed)
+	wantClosed(t, events, reasonSpoolFailed)
+}
+
+// A client gets its reply from memory while the spool's write has not returned.
+func TestFrozenSpoolCostsNoConnection(t *testing.T) {
+	disk, thawed := spooldisk.New(1<<30), make(chan struct{})
+	defer close(thawed)
+	disk.BeforeWrite = func() error {
+		<-thawed
+		return syscall.EIO
+	}
+	s, engine, _ := startSpoolingPort(t, disk)
+	k, other, now := dial(t, s), dial(t, s), monoMillis()
+	k.send(encodeSet(1 << 20))
+	k.want("+OK")
+	k.send(strings.Repeat("GET k\r\n", 30))
+	engine.awaitsMemory.Store(true)
+	require.Eventually(t, "the write", func() bool { return disk.Writes.Load() > 0 })
+	for range 30 {
+		other.expect("INCRBY n 0", ":0")
+		checkStalls(s, &now, 1)
+	}
+	for range 30 {
+		k.want(fmt.Sprint("$", 1<<20), strings.Repeat("v", 1<<20))
+	}
+}
+
+func TestPipelineBeyondTheSpoolEndsEarly(t *testing.T) {
+	s, _, events := startSpoolingPort(t, spooldisk.New(32<<20))
+	k, echo := dial(t, s), encodeCommand("ECHO", strings.Repeat("e", 10_000))
+	go func() {
+		for err := error(nil); err == nil; {
+			_, err = io.WriteString(k.conn, echo)
+		}
+	}()
+	require.Eventually(t, "the disconnection", func() bool { // no check sees a stall of a minute
+		s.closeStalled(monoMillis())
+		s.closeStalled(monoMillis() + deadlockMillis)
+		return len(events) > 0
+	})
+	wantClosed(t, events, reasonSpoolFull)
+}

@@ -1,0 +1,192 @@
+package spool
+
+import (
+	"errors"
+	"hash/crc32"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Delay is how long bytes should stay in memory for a client that may only be a moment late.
+const Delay = 20 * time.Millisecond
+
+// Owner decides about a Queue. The Spool's goroutine calls it with no lock held, and it must not block.
+type Owner interface {
+	// IsDue reports whether bytes that have been in memory for this long should move to the disk.
+	IsDue(waited time.Duration) bool
+	// OnChange follows a change of the queue's Usage that the Spool has made.
+	OnChange()
+	// OnEvicted announces that the Spool closes the queue, because data needs its space.
+	OnEvicted()
+}
+
+// Usage tells where the bytes of a Queue are.
+type Usage struct {
+	Memory, Disk   int
+	Copied, Pinned int  // the part of Memory from Append; the part that never moves
+	Refused        bool // the latest attempt to move bytes has found the disk full or failing
+}
+
+// Queue is a FIFO of bytes in memory and on disk. It is safe for concurrent use, but has only one reader. A position
+// counts all bytes that were ever appended.
+type Queue struct {
+	spool  *Spool
+	owner  Owner
+	length atomic.Int64
+	mu     struct {
+		sync.Mutex
+		head, tail      int64 // positions
+		movable, pinned chunkList
+		blocks          []block // in the order of their positions
+		refused         bool
+		listed          bool // in the Spool
+		closed          bool
+	}
+}
+
+// block is a range of positions that is on disk.
+type block struct {
+	from, to int64
+	offset   int64 // in the file
+	checksum uint32
+}
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+var (
+	errClosed  = errors.New("the spool has dropped the bytes")
+	errCorrupt = errors.New("a block of the spool has a wrong checksum")
+)
+
+// NewQueue returns an empty queue, which the caller must close.
+func (s *Spool) NewQueue(owner Owner) *Queue { return &Queue{spool: s, owner: owner} }
+
+// Append adds a copy of b.
+func (q *Queue) Append(b []byte) { q.add(chunk{bytes: b, copied: true}, &q.mu.movable) }
+
+// AppendShared adds b, which must no longer be modified. done, if not nil, is called once the queue no longer needs b.
+// It must not use the queue.
+func (q *Queue) AppendShared(b []byte, done func()) {
+	q.add(chunk{bytes: b, done: done}, &q.mu.movable)
+}
+
+// AppendPinned is like AppendShared for bytes that must stay in memory.
+func (q *Queue) AppendPinned(b []byte, done func()) { q.add(chunk{bytes: b, done: done}, &q.mu.pinned) }
+
+func (q *Queue) add(c chunk, to *chunkList) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.mu.closed || len(c.bytes) == 0 {
+		c.release()
+		return
+	}
+	c.from, c.added = q.mu.tail, time.Now()
+	if to == &q.mu.pinned {
+		q.pinHeaderLocked()
+	}
+	to.push(c)
+	q.mu.tail = c.end()
+	q.length.Store(q.mu.tail - q.mu.head)
+	if !q.mu.listed {
+		q.mu.listed = true
+		q.spool.enlist(q)
+	}
+	if len(q.mu.blocks) > 0 && !q.mu.refused {
+		q.spool.Wake()
+	}
+}
+
+// pinHeaderLocked keeps a short chunk in memory before pinned bytes, because it would take a block of its own.
+func (q *Queue) pinHeaderLocked() {
+	last := q.mu.movable.findEndingAt(q.mu.tail)
+	if last != nil && last.copied && len(last.bytes) < q.spool.blockBytes/8 {
+		q.mu.pinned.push(q.mu.movable.removeLast())
+	}
+}
+
+// Len returns the number of bytes in the queue.
+func (q *Queue) Len() int { return int(q.length.Load()) }
+
+// Usage returns the queue's current state.
+func (q *Queue) Usage() Usage {
+	if q.Len() == 0 {
+		return Usage{}
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	movable, pinned := &q.mu.movable, &q.mu.pinned
+	memory := movable.bytes + pinned.bytes
+	return Usage{
+		Memory: memory, Disk: q.Len() - memory,
+		Copied: movable.copied + pinned.copied, Pinned: pinned.bytes, Refused: q.mu.refused,
+	}
+}
+
+// Peek returns some of the first bytes if they are in memory, and otherwise nil. They are never modified.
+func (q *Queue) Peek() []byte {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, l := range [...]*chunkList{&q.mu.movable, &q.mu.pinned} {
+		if len(l.chunks) > 0 && l.chunks[0].from == q.mu.head {
+			return l.chunks[0].bytes
+		}
+	}
+	return nil
+}
+
+// Load reads some of the first bytes from the disk into buffer, and returns them. Call it if Peek has returned nil for
+// a queue that was not empty. It is the only method that may block.
+func (q *Queue) Load(buffer *[BlockBytes]byte) ([]byte, error) {
+	q.mu.Lock()
+	if q.mu.closed {
+		q.mu.Unlock()
+		return nil, errClosed
+	}
+	first, head := q.mu.blocks[0], q.mu.head
+	q.mu.Unlock()
+
+	b := buffer[:first.to-first.from]
+	err := q.spool.file.read(b, first.offset)
+	if q.Len() == 0 { // another queue may have the block now
+		return nil, errClosed
+	}
+	if err == nil && crc32.Checksum(b, castagnoli) != first.checksum {
+		err = errCorrupt
+	}
+	if err != nil {
+		q.spool.onError(err)
+		return nil, err
+	}
+	return b[head-first.from:], nil
+}
+
+// Discard removes the first n bytes.
+func (q *Queue) Discard(n int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.advanceLocked(min(q.mu.head+int64(n), q.mu.tail))
+}
+
+// Close drops all bytes, also those that are appended later. It is idempotent.
+func (q *Queue) Close() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.mu.closed = true
+	q.advanceLocked(q.mu.tail)
+}
+
+// advanceLocked releases the memory and the blocks before a new head.
+func (q *Queue) advanceLocked(head int64) {
+	q.mu.head = head
+	q.length.Store(q.mu.tail - head)
+	q.mu.movable.trim(head)
+	q.mu.pinned.trim(head)
+	for len(q.mu.blocks) > 0 && q.mu.blocks[0].to <= head {
+		q.spool.file.release(q.mu.blocks[0].offset)
+		q.mu.blocks = q.mu.blocks[1:]
+	}
+	if head == q.mu.tail {
+		q.mu.blocks, q.mu.refused = nil, false
+	}
+}

@@ -1,0 +1,223 @@
+package spool_test
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"os"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/sys/hostfs"
+	"github.com/distributedstorage/ds/internal/test/require"
+	"github.com/distributedstorage/ds/internal/test/spooldisk"
+	"github.com/distributedstorage/ds/internal/transport/spool"
+)
+
+const blockBytes = 1000
+
+// client owns a queue, and knows what that must hold.
+type client struct {
+	*spool.Queue
+	want           []byte
+	idles, evicted atomic.Bool
+	lent           atomic.Int64 // buffers that the queue has not released
+	buffer         [spool.BlockBytes]byte
+}
+
+func newClient(s *spool.Spool) *client {
+	c := new(client)
+	c.Queue = s.NewQueue(c)
+	return c
+}
+
+func (c *client) IsDue(waited time.Duration) bool { return !c.idles.Load() && waited >= spool.Delay }
+func (c *client) OnChange()                       {}
+func (c *client) OnEvicted()                      { c.evicted.Store(true) }
+
+func (c *client) draw(r *rand.Rand, n int) []byte {
+	b := make([]byte, n)
+	for i := range b {
+		b[i] = byte(r.Uint32())
+	}
+	c.want = append(c.want, b...)
+	return b
+}
+
+func (c *client) lend() (done func()) {
+	c.lent.Add(1)
+	return func() { c.lent.Add(-1) }
+}
+
+func (c *client) read(t *testing.T, n int) {
+	t.Helper()
+	for n = min(n, len(c.want)); n > 0; {
+		b := c.Peek()
+		if b == nil {
+			var err error
+			b, err = c.Load(&c.buffer)
+			require.NoError(t, err)
+		}
+		if len(b) == 0 || !bytes.HasPrefix(c.want, b) {
+			t.Fatalf("the queue returns %d wrong bytes", len(b))
+		}
+		taken := min(n, len(b))
+		c.Discard(taken)
+		c.want, n = c.want[taken:], n-taken
+	}
+	require.Equal(t, c.Len(), len(c.want))
+}
+
+// settle outlasts all delays of the spool.
+func settle() {
+	time.Sleep(200 * spool.Tick)
+	synctest.Wait()
+}
+
+// Whatever the disk does, queues return their bytes in order, and release each buffer once. Each write waits for a
+// drawn moment, so that readers pass it.
+func TestQueuesMatchModel(t *testing.T) {
+	for seed := range require.Seeds(t, uint64(200)) {
+		synctest.Test(t, func(t *testing.T) { runModel(t, seed) })
+	}
+}
+
+func runModel(t *testing.T, seed uint64) {
+	r, results := rand.New(rand.NewPCG(seed, 0)), make(chan error)
+	room := []int64{0, 20 * blockBytes, 1 << 30}[seed%3]
+	disk := spooldisk.New(room)
+	disk.BeforeWrite = func() error { return <-results }
+	s := spool.New(disk, blockBytes, func(error) {})
+	clients := []*client{newClient(s), newClient(s), newClient(s)}
+	for range 1000 {
+		i, n := r.IntN(len(clients)), r.IntN(1+4*blockBytes>>r.IntN(12))
+		switch c, kind := clients[i], r.IntN(100); {
+		case kind < 10:
+			b := c.draw(r, n)
+			c.Append(b)
+			clear(b)
+		case kind < 18:
+			c.AppendShared(c.draw(r, n), c.lend())
+		case kind < 20:
+			c.AppendPinned(c.draw(r, n), c.lend())
+		case kind < 40:
+			c.read(t, n)
+		case kind < 41:
+			c.Close()
+			require.Equal(t, c.lent.Load(), 0)
+			clients[i] = newClient(s)
+		case kind < 55:
+			time.Sleep(spool.Tick << r.IntN(5))
+		default:
+			var result error
+			if kind == 99 {
+				result = syscall.EIO
+			}
+			select {
+			case results <- result:
+			default:
+			}
+		}
+		synctest.Wait()
+		if s.Size() > room/4 {
+			t.Fatalf("seed %d: the spool takes %d of %d free bytes", seed, s.Size(), room)
+		}
+	}
+	close(results)
+	settle()
+	for _, c := range clients {
+		if u := c.Usage(); u.Memory > u.Pinned && (!u.Refused || room == 1<<30) {
+			t.Errorf("seed %d: bytes stay in memory: %+v", seed, u)
+		}
+		c.read(t, len(c.want))
+		require.Equal(t, c.lent.Load(), 0)
+	}
+	settle()
+	require.Equal(t, s.Size(), 0)
+	require.Equal(t, disk.Borrowed.Load(), 0)
+}
+
+// withQueues runs a test with queues of these numbers of blocks, on a disk whose limit is 100.
+func withQueues(t *testing.T, blocks []int, test func(*testing.T, *spooldisk.Disk, []*client)) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := spooldisk.New(400 * blockBytes)
+		s := spool.New(disk, blockBytes, func(error) {})
+		defer settle()
+		var clients []*client
+		for _, n := range blocks {
+			c := newClient(s)
+			defer c.Close()
+			c.Append(c.draw(rand.New(rand.NewPCG(1, 1)), n*blockBytes))
+			clients = append(clients, c)
+			settle()
+		}
+		test(t, disk, clients)
+	})
+}
+
+func TestLongQueueLeavesRoom(t *testing.T) {
+	withQueues(t, []int{200, 5}, func(t *testing.T, _ *spooldisk.Disk, c []*client) {
+		require.Equal(t, c[0].Usage().Refused, true)
+		require.Equal(t, c[1].Usage(), spool.Usage{Disk: 5 * blockBytes})
+	})
+}
+
+func TestReadBlocksAreFreed(t *testing.T) {
+	withQueues(t, []int{50}, func(t *testing.T, disk *spooldisk.Disk, c []*client) {
+		c[0].read(t, 40*blockBytes)
+		settle()
+		require.Equal(t, disk.Borrowed.Load(), 10*blockBytes)
+		c[0].read(t, 10*blockBytes)
+	})
+}
+
+func TestSpoolYieldsToData(t *testing.T) {
+	withQueues(t, []int{10, 60}, func(t *testing.T, disk *spooldisk.Disk, c []*client) {
+		for _, harmless := range []int64{110, -1} { // data still has space; it would have none without the spool
+			disk.Room.Store(harmless * blockBytes)
+			settle()
+			require.Equal(t, disk.Borrowed.Load(), 70*blockBytes)
+		}
+		disk.Room.Store(100 * blockBytes)
+		time.Sleep(3 * spool.Tick)
+		require.Equal(t, disk.Borrowed.Load(), 10*blockBytes)
+		require.Equal(t, c[1].evicted.Load(), true)
+		c[0].read(t, 10*blockBytes)
+	})
+}
+
+func TestCorruptBlockIsNotReturned(t *testing.T) {
+	withQueues(t, []int{1}, func(t *testing.T, disk *spooldisk.Disk, c []*client) {
+		disk.Corrupts.Store(true)
+		if b, err := c[0].Load(&c[0].buffer); err == nil {
+			t.Errorf("Load returns %d bytes", len(b))
+		}
+	})
+}
+
+func TestBytesThatAreNotDueStayInMemory(t *testing.T) {
+	withQueues(t, []int{0, 0}, func(t *testing.T, disk *spooldisk.Disk, c []*client) {
+		c[0].idles.Store(true)
+		c[0].Append(make([]byte, blockBytes))
+		c[1].Append([]byte("header"))
+		c[1].AppendPinned(make([]byte, blockBytes), nil)
+		settle()
+		require.Equal(t, disk.Writes.Load(), 0)
+	})
+}
+
+func TestDirectoryKeepsNoFile(t *testing.T) {
+	dir := t.TempDir()
+	borrowed := hostfs.Borrowed(hostfs.IdentifyDisk(dir))
+	c := newClient(spool.New(spool.NewDisk(dir), spool.BlockBytes, func(err error) { t.Error(err) }))
+	c.Append(c.draw(rand.New(rand.NewPCG(1, 1)), 3*spool.BlockBytes))
+	require.Eventually(t, "the move", func() bool { return c.Usage().Memory == 0 })
+	require.Equal(t, borrowed.Load(), 3*spool.BlockBytes)
+	files, err := os.ReadDir(dir)
+	require.NoError(t, err)
+	require.Equal(t, len(files), 0)
+	c.read(t, len(c.want))
+	require.Eventually(t, "the file's removal", func() bool { return borrowed.Load() == 0 })
+}

@@ -90,7 +90,8 @@ Without a command, bench compares the throughput of the store and Redis. Data is
             commands on lists, hashes and sorted sets of several sizes, as a share of SET
   long      latency of other clients during a script of 10 s, and commands on a million members
   neighbours
-            p99 and longest wait of a light client beside pipelines, bulk writes and transfers of 4 MiB
+            p99 and longest wait of a light client beside pipelines, bulk writes and transfers of 4 MiB;
+            fails if a doubling of its value makes its wait jump tenfold
   latency   latency at a fixed request rate
   tls       GET throughput over TLS
   much      restart time and read throughput with a large data set

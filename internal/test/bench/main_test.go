@@ -149,6 +149,15 @@ func TestNeighbours(t *testing.T) {
 	}
 }
 
+func TestNeighboursJudgeOnlyThisBuild(t *testing.T) {
+	s := &settings{also: []build{{name: "old"}}}
+	for party, want := range map[string]bool{"container": true, "trio": true, "old": false, "old-trio": false, "redis-always": false} {
+		if s.isThisBuild(party) != want {
+			t.Errorf("%s: want %t", party, want)
+		}
+	}
+}
+
 // The control rejects the light client's MULTI and the heavy clients' EXPIRE.
 func TestNeighboursFailOnErrors(t *testing.T) {
 	difftest.Need(t, "redis-server", "redis-server")

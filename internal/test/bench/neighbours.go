@@ -68,7 +68,7 @@ func (s *settings) selectNeighbours() (rows []workload) {
 	return rows
 }
 
-// measureNeighbourRows starts the targets and measures all rows. It returns the clients' errors too.
+// measureNeighbourRows starts the targets and measures all rows. It returns the clients' errors and this build's cliffs too.
 func (s *settings) measureNeighbourRows(
 	ctx context.Context, result *results.Run, kinds []targets.Kind, dir string,
 ) error {
@@ -90,7 +90,13 @@ func (s *settings) measureNeighbourRows(
 			err = errors.Join(err, fmt.Errorf("%s: %s: %s", t.Row, t.Party, text))
 		}
 	}
-	return err
+	return errors.Join(err, result.CheckSweeps(s.isThisBuild))
+}
+
+// isThisBuild reports whether a target is neither Redis, the control, nor a build of -also.
+func (s *settings) isThisBuild(party string) bool {
+	isOther := func(b build) bool { return party == b.name || strings.HasPrefix(party, b.name+"-") }
+	return !matchesAny("redis*,control", party) && !slices.ContainsFunc(s.also, isOther)
 }
 
 // measureBeside measures the light client beside one neighbour. The turn's p99 is that of the worst kind of request,
@@ -109,6 +115,9 @@ func (s *settings) measureBeside(n apps.Neighbour, target *loadedTarget, plan lo
 			Kind: light.Kind, Requests: len(light.Latencies),
 			Half: micros(light.Quantile(0.5)), Most99: micros(light.Quantile(0.99)), Longest: micros(light.Quantile(1)),
 		}
+		if light.Bytes > 0 {
+			w.Bytes, w.Typical = light.Bytes, micros(results.TypicalWait(light.Latencies, apps.SweepPause))
+		}
 		t.Waits = append(t.Waits, w)
 		t.Most99, t.Longest = max(t.Most99, w.Most99), max(t.Longest, w.Longest)
 	}
@@ -123,6 +132,7 @@ func (s *settings) printNeighbours(result *results.Run) {
 		result.WaitsByKind(os.Stdout)
 		fmt.Println()
 	}
+	result.WaitsBySize(os.Stdout)
 	var builds []string
 	for _, b := range s.also {
 		builds = append(builds, b.name)

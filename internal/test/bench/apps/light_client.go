@@ -18,21 +18,22 @@ const lightPause = 20 * time.Millisecond
 
 // lightRequest is one kind of the light client's requests.
 type lightRequest struct {
-	name string
-	add  func(*load.Client)
+	name  string
+	add   func(*load.Client)
+	bytes int // of the value, only in a sweep of sizes
 }
 
 var lightRequests = []lightRequest{
-	{"SET 100 B", AddSet},
-	{"GET 10 kB", func(c *load.Client) { c.Add("GET", drawBelow("10kB:", count10kB(c.Keys))) }},
-	{"GET 100 kB", func(c *load.Client) { c.Add("GET", drawBelow("100kB:", count100kB(c.Keys))) }},
-	{"SET 100 kB", func(c *load.Client) { c.Add("SET", drawBelow("written:", count100kB(c.Keys)), Text(100_000)) }},
-	{"MULTI", AddMulti(1, 1)},
+	{name: "SET 100 B", add: AddSet},
+	{name: "GET 10 kB", add: func(c *load.Client) { c.Add("GET", drawBelow("10kB:", count10kB(c.Keys))) }},
+	{name: "GET 100 kB", add: func(c *load.Client) { c.Add("GET", drawBelow("100kB:", count100kB(c.Keys))) }},
+	{name: "SET 100 kB", add: func(c *load.Client) { c.Add("SET", drawBelow("written:", count100kB(c.Keys)), Text(100_000)) }},
+	{name: "MULTI", add: AddMulti(1, 1)},
 }
 
 var sharedKeyRequests = []lightRequest{
-	{"GET shared", func(c *load.Client) { c.Add("GET", drawBelow("shared:", sharedKeys)) }},
-	{"SET shared", func(c *load.Client) { c.Add("SET", drawBelow("shared:", sharedKeys), Text(pageBytes)) }},
+	{name: "GET shared", add: func(c *load.Client) { c.Add("GET", drawBelow("shared:", sharedKeys)) }},
+	{name: "SET shared", add: func(c *load.Client) { c.Add("SET", drawBelow("shared:", sharedKeys), Text(pageBytes)) }},
 }
 
 // With 100,000 keys, the light client reads 100 MB of values, which exceed the router's record cache.
@@ -49,7 +50,8 @@ func FillLightClient(l *load.Loop) {
 
 // LightOutcome holds the waits of one kind of the light client's requests. There is at least one.
 type LightOutcome struct {
-	Kind string
+	Kind  string
+	Bytes int // of the value, only in a sweep of sizes
 	load.Outcome
 }
 
@@ -64,8 +66,11 @@ type NeighbourOutcome struct {
 // until they have ended. Every request is awaited. A client that fails ends, and the others continue.
 // p.Bandwidth applies only to the slow clients.
 func (n Neighbour) Run(p load.Plan) NeighbourOutcome {
-	r := &neighbourRun{plan: p, began: time.Now()}
 	requests := slices.Concat(lightRequests, n.extraRequests)
+	if n.sweepsSizes {
+		requests, p.For = listSweepRequests(), sweepStretch*p.For
+	}
+	r := &neighbourRun{plan: p, began: time.Now(), heavyEnded: make(chan struct{})}
 	o := NeighbourOutcome{Light: make([]LightOutcome, len(requests))}
 	var light, heavy sync.WaitGroup
 	for i, request := range requests {
@@ -75,7 +80,7 @@ func (n Neighbour) Run(p load.Plan) NeighbourOutcome {
 	heavy.Go(func() { r.runHeavyClients(n.background) })
 	time.Sleep(p.For)
 	heavy.Wait()
-	r.heavyEnded.Store(true)
+	close(r.heavyEnded)
 	light.Wait()
 	o.Errors = r.errors
 	return o
@@ -85,7 +90,7 @@ func (n Neighbour) Run(p load.Plan) NeighbourOutcome {
 type neighbourRun struct {
 	plan       load.Plan
 	began      time.Time
-	heavyEnded atomic.Bool
+	heavyEnded chan struct{}
 
 	mu     sync.Mutex
 	errors []error
@@ -133,17 +138,33 @@ func (r *neighbourRun) runLightClient(request lightRequest) LightOutcome {
 	var waits []time.Duration
 	sent := time.Now()
 	repeat := func(c *load.Client) {
-		for more := true; more; more = !r.heavyEnded.Load() {
+		if request.bytes > 0 { // or all sizes would begin in one burst
+			r.pause(request)
+		}
+		for more := true; more; more = r.pause(request) {
 			request.add(c)
 			sent = time.Now()
 			c.Write()
 			waits = append(waits, time.Since(sent))
-			time.Sleep(lightPause)
 		}
 	}
 	if failed := r.runClient(request.name, false, repeat); failed {
 		waits = append(waits, time.Since(sent))
 	}
 	slices.Sort(waits)
-	return LightOutcome{request.name, load.Outcome{Latencies: waits}}
+	return LightOutcome{request.name, request.bytes, load.Outcome{Latencies: waits}}
+}
+
+// pause waits until a light request is due. It returns false as soon as the heavy clients have ended.
+func (r *neighbourRun) pause(request lightRequest) bool {
+	length := lightPause
+	if request.bytes > 0 {
+		length = SweepPause/2 + rand.N(SweepPause)
+	}
+	select {
+	case <-time.After(length):
+		return true
+	case <-r.heavyEnded:
+		return false
+	}
 }

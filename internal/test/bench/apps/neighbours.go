@@ -19,6 +19,7 @@ type Neighbour struct {
 	heavy         heavyClients // their operations are the neighbour's rate
 	background    heavyClients
 	extraRequests []lightRequest // of the light client, on the neighbour's keys
+	sweepsSizes   bool           // the light client sends listSweepRequests instead of its usual ones
 }
 
 // heavyClients is a group of connections, each of which repeats a request without a pause.
@@ -56,6 +57,8 @@ func ListNeighbours(keys int) []Neighbour {
 	}))
 	downloads := heavyClients{count: fileReaders, slow: true, add: addFileReads}
 	uploads := heavyClients{count: slowWriters, slow: true, add: addFileWrite}
+	slowDownloads := Neighbour{Name: "slow-downloads", Fill: fillFiles, heavy: downloads}
+	slowUploads := Neighbour{Name: "slow-uploads", Fill: fillUploads, heavy: uploads}
 	return []Neighbour{
 		{Name: "none"},
 		{Name: "expire", Fill: fillPages, heavy: changePages(depth, "EXPIRE", "36000")},
@@ -63,14 +66,16 @@ func ListNeighbours(keys int) []Neighbour {
 		{Name: "mset", heavy: heavyClients{count: 4, add: addBulkMSets}},
 		{Name: "set", heavy: heavyClients{count: 4, add: addBulkSets}},
 		{Name: "hget", Fill: fillHash, heavy: heavyClients{count: 8, add: addFieldReads}},
-		{Name: "slow-downloads", Fill: fillFiles, heavy: downloads},
-		{Name: "slow-uploads", Fill: fillUploads, heavy: uploads},
+		slowDownloads,
+		slowUploads,
 		{Name: "fast-downloads", Fill: fillFiles, heavy: heavyClients{count: fileReaders, add: addFileReads}},
 		{Name: "fast-uploads", Fill: fillUploads, heavy: heavyClients{count: 8, add: addFileWrite}},
 		{
 			Name: "multi", Fill: fillFilesAndShared, heavy: heavyClients{count: 2, add: addLargeMulti},
 			background: downloads, extraRequests: sharedKeyRequests,
 		},
+		slowDownloads.withSizeSweep(),
+		slowUploads.withSizeSweep(),
 	}
 }
 
@@ -139,7 +144,7 @@ func addFieldReads(c *load.Client, _ int) int {
 
 // addFileReads queues two GETs, because the target's socket buffer can take most of one reply.
 func addFileReads(c *load.Client, client int) int {
-	key := formatName("file:", client)
+	key := formatName("file:", client%fileReaders)
 	c.Add("GET", key).Add("GET", key)
 	return 2
 }

@@ -13,6 +13,10 @@ type Waits struct {
 	Kind                  string
 	Requests              int
 	Half, Most99, Longest float64
+
+	// Only a sweep of sizes has these.
+	Bytes   int     `json:",omitempty"` // of the value
+	Typical float64 `json:",omitempty"` // see TypicalWait
 }
 
 // A light client's longest wait should be below waitLimit microseconds, or below waitFactor times that on the

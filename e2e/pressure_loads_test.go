@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -26,6 +28,7 @@ var (
 	mediumValues = valueSet{"medium:", 3000, 30_000} // just below the length from which values travel in chunks
 	largeValues  = valueSet{"large:", 100, 300_000}
 	hugeValues   = valueSet{"huge:", 20, 4 << 20}
+	reportValues = valueSet{"report:", 8, 4 << 20} // no load writes them
 	// hashFields are the fields of one hash, which exceeds the page cache.
 	hashFields = valueSet{"field:", 20_000, 2000}
 )
@@ -78,10 +81,11 @@ func renewValue(key, _ string) []any     { return []any{"EXPIRE", key, 86400} }
 func setField(field, value string) []any { return []any{"HSET", "hash", field, value} }
 func getField(field, _ string) []any     { return []any{"HGET", "hash", field} }
 
-// fillForPressure writes all values that pressureLoads read.
+// fillForPressure writes all values that the loads and the probes read.
 func fillForPressure(ctx context.Context, db *redis.Client) error {
 	err := hashFields.pipeline(hashFields.count, setField)(ctx, db, 0)
-	for _, s := range []valueSet{tinyValues, mediumValues, largeValues, hugeValues} {
+	err = errors.Join(err, smallHashFields.pipeline(smallHashFields.count, setSmallField)(ctx, db, 0))
+	for _, s := range []valueSet{tinyValues, mediumValues, largeValues, hugeValues, reportValues} {
 		err = errors.Join(err, s.pipeline(s.count, setValue)(ctx, db, 0))
 	}
 	return err
@@ -106,6 +110,8 @@ var pressureLoads = []pressureLoad{
 	{"HGET", 2, hashFields.pipeline(5000, getField)},
 	// The transaction budget, the journal and the request table.
 	{"MULTI", 2, rewriteInTransaction},
+	{"locking MULTI", 2, lockedValue.lockInTransactions(1)},
+	{"pipelined MULTI", 1, queuedValue.lockInTransactions(4)},
 	{"MGET", 2, func(ctx context.Context, db *redis.Client, n int) error {
 		return db.MGet(ctx, largeValues.keys(n, 40)...).Err()
 	}},
@@ -157,4 +163,71 @@ func readSlowly(ctx context.Context, db *redis.Client, n int) error {
 		}
 	}
 	return nil
+}
+
+// lockInTransactions returns a round that pipelines count transactions. Each locks the set's key, and reads 4 MiB.
+func (s valueSet) lockInTransactions(count int) func(context.Context, *redis.Client, int) error {
+	return func(ctx context.Context, db *redis.Client, n int) error {
+		pipe := db.Pipeline()
+		for _, key := range reportValues.keys(n, count) {
+			pipe.Do(ctx, "MULTI")
+			pipe.Do(ctx, "GET", key)
+			pipe.Do(ctx, "SET", s.key(0), s.value())
+			pipe.Do(ctx, "EXEC")
+		}
+		_, err := pipe.Exec(ctx)
+		return err
+	}
+}
+
+// listSlowLoads returns the loads whose clients have slow links until the pressure ends.
+func listSlowLoads(pressureEnded *atomic.Bool) []pressureLoad {
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		if err != nil {
+			return nil, err
+		}
+		return slowConn{idleTimeoutConn{conn}, pressureEnded}, conn.(*net.TCPConn).SetReadBuffer(2 * slowPieceBytes)
+	}
+	transfer := func(count int, command func(key, value string) []any) func(context.Context, *redis.Client, int) error {
+		return func(ctx context.Context, db *redis.Client, n int) error {
+			slow := newPressureClient(db.Options().Addr, dial)
+			defer slow.Close()
+			return hugeValues.pipeline(count, command)(ctx, slow, n)
+		}
+	}
+	return []pressureLoad{
+		{"slow download", 8, transfer(4, getValue)}, // more than the sockets of Docker's proxy hold
+		{"slow upload", 20, transfer(1, setValue)},
+	}
+}
+
+const (
+	slowPieceBytes = 64 << 10
+	slowByteTime   = time.Second / 400_000 //lint:duration the speed of a link
+)
+
+// slowConn transfers 400 kB/s until it hurries.
+type slowConn struct {
+	net.Conn
+	hurries *atomic.Bool
+}
+
+func (c slowConn) Read(b []byte) (int, error) { return c.transferPiece(c.Conn.Read, b) }
+
+func (c slowConn) Write(b []byte) (sent int, err error) {
+	for sent < len(b) && err == nil {
+		var n int
+		n, err = c.transferPiece(c.Conn.Write, b[sent:])
+		sent += n
+	}
+	return sent, err
+}
+
+func (c slowConn) transferPiece(call func([]byte) (int, error), b []byte) (int, error) {
+	n, err := call(b[:min(len(b), slowPieceBytes)])
+	if !c.hurries.Load() {
+		time.Sleep(time.Duration(n) * slowByteTime)
+	}
+	return n, err
 }

@@ -2,9 +2,11 @@ package e2e
 
 import (
 	"context"
-	"errors"
 	"flag"
+	"fmt"
 	"net"
+	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,18 +19,24 @@ import (
 )
 
 var (
-	pressureFor   = flag.Duration("pressure", 8*time.Second, "time for which the clients of TestAllBudgetsUnderPressure start new rounds")
+	pressureFor   = flag.Duration("pressure", 8*time.Second, "minimum time for which the clients of TestAllBudgetsUnderPressure start new rounds")
 	pressureIndex = flag.Bool("pressure-index", false, "give TestAllBudgetsUnderPressure a search index that fills its memory")
 	pressureImage = flag.String("pressure-image", "ds:local", "image that TestAllBudgetsUnderPressure runs")
+	pressureLimit = flag.Duration("pressure-limit", 90*time.Second, "time up to which -pressure is extended while a light client lacks progress")
+	pressureCPUs  = flag.Float64("pressure-cpus", usualPressureCPUs, "cores of the container while the clients of TestAllBudgetsUnderPressure start new rounds")
+	pressureNames = flag.String("pressure-loads", "", "regular expression that selects the loads of TestAllBudgetsUnderPressure by name")
 )
+
+// usualPressureCPUs also applies to the fill and to the end of the last rounds, so that -pressure-cpus prolongs neither.
+const usualPressureCPUs = 0.5
 
 // maxPressureWait is the time without any transfer after which a client counts as starved.
 const maxPressureWait = 3 * time.Minute
 
-// TestAllBudgetsUnderPressure runs all of pressureLoads at once against the one-container store, with 256 MiB
+// TestAllBudgetsUnderPressure runs all loads at once against the one-container store, with 256 MiB
 // and half a core. The store may slow its clients down, but every client must complete each round that it
-// starts, with no error other than those of isContention. Beside them, each of pressureProbes must complete at least
-// half as many rounds as the first.
+// starts, with no error other than those of isContention. Beside them, each light client of listPressureProbes must
+// complete minProbeRounds while all loads run. Those with up to 300 kB must keep half the pace of the smallest.
 //
 // The test runs alone, so that the container gets its half core.
 //
@@ -37,7 +45,7 @@ func TestAllBudgetsUnderPressure(t *testing.T) {
 	needDocker(t)
 	r := &replaced{t: t, dir: t.TempDir()}
 	id := r.shell("docker run -d --name " + newName() +
-		" --memory 256m --memory-swap 256m --cpus 0.5 -p 127.0.0.1::6379 " + *pressureImage)
+		" --memory 256m --memory-swap 256m --cpus " + fmt.Sprint(usualPressureCPUs) + " -p 127.0.0.1::6379 " + *pressureImage)
 	t.Cleanup(func() {
 		if t.Failed() {
 			r.shell("docker logs --tail 30 " + id + " >&2")
@@ -45,66 +53,62 @@ func TestAllBudgetsUnderPressure(t *testing.T) {
 		r.shell("docker rm -fv " + id)
 	})
 	r.awaitOutput("docker exec "+id+" redis-cli set up 1", "OK")
-	db := redis.NewClient(&redis.Options{
-		Addr: r.shell("docker port " + id + " 6379"), PoolSize: 100, MaxRetries: -1,
-		ReadTimeout: maxPressureWait, WriteTimeout: maxPressureWait, Dialer: dialWithIdleTimeout,
-	})
+	db := newPressureClient(r.shell("docker port "+id+" 6379"), dialWithIdleTimeout)
 	defer db.Close()
 	require.NoError(t, fillForPressure(t.Context(), db))
 	if *pressureIndex {
 		fillSearchMemory(t, db)
 	}
 
-	until := time.Now().Add(*pressureFor)
-	var clients sync.WaitGroup
-	for _, load := range pressureLoads {
-		for client := range load.clients {
-			clients.Go(func() { load.repeat(t, db, client, until) })
-		}
-	}
-	rounds := make([]int, len(pressureProbes))
-	var loadsEnded atomic.Bool
-	var probes sync.WaitGroup
-	for i, probe := range pressureProbes {
-		probes.Go(func() { rounds[i] = probe.countRounds(t, db, &loadsEnded) })
-	}
-	clients.Wait()
-	loadsEnded.Store(true)
-	probes.Wait()
-	for i, probe := range pressureProbes {
-		if rounds[i] == 0 || 2*rounds[i] < rounds[0] {
-			t.Errorf("the probe of %d bytes has %d rounds, the smallest %d", probe.length, rounds[i], rounds[0])
-		}
-	}
+	applyPressure(t, db, func(cpus float64) error { return docker("update", "--cpus", fmt.Sprint(cpus), id) })
 
 	require.Equal(t, r.shell("docker inspect -f '{{.State.Status}}, OOM kill: {{.State.OOMKilled}}' "+id), "running, OOM kill: false")
 	t.Log(strings.Fields(r.shell("docker exec " + id + " grep VmHWM /proc/1/status")))
 	require.NoError(t, db.Set(t.Context(), "up", 2, 0).Err())
 }
 
-// pressureProbes are light clients, on keys that no load uses.
-var pressureProbes = []valueSet{{"probe:tiny:", 1, 100}, {"probe:medium:", 1, 10_000}, {"probe:large:", 1, 100_000}}
+// applyPressure runs the selected loads and all probes, and checks their progress.
+func applyPressure(t *testing.T, db *redis.Client, setCPUs func(float64) error) {
+	var pressureEnded, loadsEnded atomic.Bool
+	selected, err := regexp.Compile(*pressureNames)
+	require.NoError(t, err)
+	loads := slices.Concat(pressureLoads, listSlowLoads(&pressureEnded))
+	loads = slices.DeleteFunc(loads, func(l pressureLoad) bool { return !selected.MatchString(l.name) })
+	if len(loads) == 0 {
+		t.Fatalf("no load matches %q", selected)
+	}
+	require.NoError(t, setCPUs(*pressureCPUs))
 
-// probePause is a light client's time between two rounds.
-const probePause = 50 * time.Millisecond //lint:duration it limits nothing
-
-// countRounds writes and reads the set's first key in each round. It returns how many end before the loads.
-func (s valueSet) countRounds(t *testing.T, db *redis.Client, loadsEnded *atomic.Bool) (rounds int) {
-	var longest time.Duration
-	for began := time.Now(); !loadsEnded.Load(); began = time.Now() {
-		err := errors.Join(s.pipeline(1, setValue)(t.Context(), db, 0), s.pipeline(1, getValue)(t.Context(), db, 0))
-		if err != nil {
-			t.Errorf("probe of %d bytes: %v", s.length, err)
-			return rounds
+	began, probes := time.Now(), listPressureProbes()
+	var heavy, light sync.WaitGroup
+	for _, load := range loads {
+		for client := range load.clients {
+			heavy.Go(func() { load.repeat(t, db, client, &pressureEnded) })
 		}
-		longest = max(longest, time.Since(began))
-		if !loadsEnded.Load() {
-			rounds++
-		}
+	}
+	for _, probe := range probes {
+		light.Go(func() { probe.repeat(t, db, &pressureEnded, &loadsEnded) })
+	}
+	time.Sleep(*pressureFor)
+	for time.Since(began) < *pressureLimit && slices.ContainsFunc(probes, (*pressureProbe).lacksProgress) {
 		time.Sleep(probePause)
 	}
-	t.Logf("probe of %d bytes: %d rounds, the longest in %.2f s", s.length, rounds, longest.Seconds())
-	return rounds
+	pressureEnded.Store(true)
+	t.Logf("the pressure lasted %.0f s", time.Since(began).Seconds())
+	if err := setCPUs(usualPressureCPUs); err != nil {
+		t.Error(err)
+	}
+	heavy.Wait()
+	loadsEnded.Store(true)
+	light.Wait()
+	checkProbes(t, probes)
+}
+
+func newPressureClient(address string, dial func(context.Context, string, string) (net.Conn, error)) *redis.Client {
+	return redis.NewClient(&redis.Options{
+		Addr: address, PoolSize: 100, MaxRetries: -1,
+		ReadTimeout: maxPressureWait, WriteTimeout: maxPressureWait, Dialer: dial,
+	})
 }
 
 // idleTimeoutConn renews its deadline for each read, because a pipeline that makes progress may take any time.
@@ -141,11 +145,11 @@ type pressureLoad struct {
 	run func(ctx context.Context, db *redis.Client, n int) error
 }
 
-// repeat runs one client's rounds until the given time, and at least one.
-func (l pressureLoad) repeat(t *testing.T, db *redis.Client, client int, until time.Time) {
+// repeat runs one client's rounds until the pressure ends, and at least one.
+func (l pressureLoad) repeat(t *testing.T, db *redis.Client, client int, pressureEnded *atomic.Bool) {
 	var longest time.Duration
 	rounds, retries := 0, 0
-	for ; rounds == 0 || time.Now().Before(until); rounds++ {
+	for ; rounds == 0 || !pressureEnded.Load(); rounds++ {
 		began := time.Now()
 		err := l.run(t.Context(), db, rounds*l.clients+client)
 		for isContention(err) && time.Since(began) < maxPressureWait {

@@ -69,6 +69,9 @@
 // for 3 s, in every layout. -full covers every set of processes, and staggered hiccups. The disk faults need root
 // and strace.
 //
+// spool_linux_test.go has clients that pause or send long pipelines, with the budgets of a container of 256 MiB, also on
+// a small disk (needs root). -full adds layouts, pauses of 15 s and pipelines of ten times the size.
+//
 // standby_test.go has two or three sites on one archive: switchovers with kills at each step, forced promotions, a lost
 // bucket and a deleted segment.
 //

@@ -180,25 +180,6 @@ func (r *LargeMemory) exempt(reserved *int64) {
 	}
 }
 
-// needsAhead returns the bytes of a queued reservation, and whether they would fit if no reply were unsent.
-func (r *LargeMemory) needsAhead(reserved *int64) (bytes int64, fits bool) {
-	q, i := r.findWaiter(reserved)
-	if q == nil {
-		return 0, false
-	}
-	bytes, others := q.waiters[i].needs(), r.Used-r.Handed
-	return bytes, others == 0 || others+bytes <= r.available()
-}
-
-// admitAhead grants a queued reservation out of order, after needsAhead.
-func (r *LargeMemory) admitAhead(reserved *int64) {
-	q, i := r.findWaiter(reserved)
-	w := q.removeAt(i)
-	r.setReservation(reserved, w.needs())
-	r.base.RecordMemoryWait(r.budget, w.since)
-	w.resume()
-}
-
 // Waiting returns the number of queued reservations.
 func (r *LargeMemory) Waiting() int { return len(r.heavy.waiters) + len(r.modest.waiters) }
 

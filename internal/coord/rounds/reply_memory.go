@@ -42,7 +42,7 @@ func (c *Rounds) awaitRunMemory(o *Op, bytes int) {
 		c.Work.Pages.Later(func() { c.useRecord(o) })
 		return
 	}
-	o.Phase, o.hasPassed = PhaseMemory, false
+	o.Phase = PhaseMemory
 	c.Work.Memory.Return(&o.Charged)
 	c.Work.Memory.Wait(o.client(), &o.Charged, func() int64 { return collectionCopies * int64(bytes) }, func() {
 		o.Phase = PhasePages

@@ -46,8 +46,6 @@ type LongStats struct {
 	Restarts            [RestartReasons]int
 	Listings, ReadAhead int
 	Postponements       int // see txn_congestion.go
-	PassedTxns          int // transactions that have passed slow clients: see txn_passing.go
-	PassedRounds        int // rounds that have passed slow clients
 	TicketlessYields    int // the restarts for ReasonKeysWanted of transactions without a ticket
 }
 

@@ -3,7 +3,6 @@ package rounds
 // A key is congested while its round waits for large memory, which takes seconds if slow clients have that. A
 // transaction that queued for such a key and for others would keep those others meanwhile. So it postpones them until
 // it has the congested keys. It then gets them as a script gets undeclared keys, and so must be open.
-// If the key becomes congested only afterwards, its round passes instead (txn_passing.go).
 
 // splitByCongestion returns the indexes of t's congested keys and of its other keys. Both are nil unless t should
 // postpone the others. Call it before t joins its queues.

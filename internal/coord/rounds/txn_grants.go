@@ -16,8 +16,7 @@ import (
 // replies.
 //
 // A run does not wait while it holds keys that others want. It gives them up, keeps its place in the queue, and is
-// recalled when its memory is free. That needs a transaction that may be overtaken: see Stalls. Any other one may pass
-// slow clients instead: see txn_passing.go.
+// recalled when its memory is free. That needs a transaction that may be overtaken: see Stalls.
 
 // grantRequest is a transaction's place in Work.grants.
 type grantRequest struct {
@@ -122,14 +121,7 @@ func (c *Txns) grantMemory() {
 
 // isDue reports whether t's wait for a grant is over.
 func (c *Txns) isDue(t *Txn, earlier *grantPass) bool {
-	switch awaitsClients := c.awaitsClients(t, earlier); {
-	case c.awaitsBulk(t, earlier):
-		return false
-	case awaitsClients:
-		return !earlier.blocked && c.passSlowClients(t)
-	}
-	c.request(t).hasPassed = false // only a reply whose last grant has passed fits into the room for those
-	return c.isNextTxn(t, earlier)
+	return !c.awaitsClients(t, earlier) && !c.awaitsBulk(t, earlier) && c.isNextTxn(t, earlier)
 }
 
 // isNextTxn reports whether t need not wait for other transactions. If it must, isNextTxn notes that in earlier.

@@ -12,7 +12,6 @@ type replyQueue struct {
 	head, tail   uint64 // sequence numbers; the pending slots are head to tail-1
 	requestBytes int    // total size of the pending commands
 	queuedBytes  int    // total size of the finished replies in slots
-	passedBytes  int    // the part of queuedBytes in values of PassedBudget
 	freeBuffers  [][]byte
 
 	out       []byte        // replies that are ready to be sent
@@ -33,7 +32,6 @@ type slot struct {
 	barrier  bool // the slot is a commitBarrier and has no reply of its own
 
 	returnsOnClose bool // see receipt.Job
-	passed         bool // see step.Reply.Passed
 
 	size      int32        // length of the command, in bytes
 	values    int32        // number of values that the reply is expected to carry
@@ -68,7 +66,6 @@ type Budget uint8
 const (
 	MessageBudget Budget = iota // as ReplyBudget, for a message that its subscribers share
 	ReplyBudget                 // as all other replies
-	PassedBudget                // see step.Reply.Passed
 	CoreBudget                  // see Session.Complete
 )
 
@@ -124,12 +121,7 @@ func (q *replyQueue) drainFinished() {
 			return
 		}
 		q.out = append(q.out, next.buf...)
-		if next.passed {
-			q.appendShared(next.shared, PassedBudget)
-			q.passedBytes -= len(next.shared)
-		} else {
-			q.appendShared(next.shared, ReplyBudget)
-		}
+		q.appendShared(next.shared, ReplyBudget)
 		q.queuedBytes -= len(next.buf) + len(next.shared)
 		q.putBuffer(next.buf)
 		q.pop()

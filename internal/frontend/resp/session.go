@@ -114,9 +114,6 @@ func (s *Session) SharedValues() []SharedValue { return s.replies.shared }
 // QueuedReplyBytes returns the total length of the replies that wait behind an earlier one.
 func (s *Session) QueuedReplyBytes() int { return s.replies.queuedBytes }
 
-// QueuedPassedBytes returns the part of QueuedReplyBytes that counts against PassedBudget.
-func (s *Session) QueuedPassedBytes() int { return s.replies.passedBytes }
-
 // Sent discards the data that Out and SharedValues returned, and flushes the session's statistics
 // to the host.
 func (s *Session) Sent() {

@@ -42,28 +42,6 @@ func TestLentValuesDoNotShrinkShares(t *testing.T) {
 	require.Equal(t, a.retainedCharge(limit), busyCharge)
 }
 
-// Values that have passed the core's queue use up their own room. They shrink no window, and cost no client its
-// connection.
-func TestPassedValuesHaveTheirOwnRoom(t *testing.T) {
-	const limit, lendable = 4 << 20, 16 << 20
-	s := &Server{replies: replyBudget{limit: limit, lendable: lendable, hard: limit}}
-	s.values.init(&s.replies, func(int) {})
-	value := make([]byte, lendable/2)
-	s.values.acquire(value, resp.PassedBudget)
-	require.Equal(t, s.ReplyRoom(), lendable/2)
-	require.Equal(t, s.replies.share(), limit/shareDivisor)
-	require.Equal(t, s.replies.exceedsHardLimit(), false)
-
-	s.values.acquire(value, resp.CoreBudget) // the core lends it to another client
-	require.Equal(t, s.ReplyRoom(), lendable)
-	s.values.release(value)
-	s.values.release(value)
-	require.Equal(t, s.replies.share(), limit/shareDivisor)
-
-	s.values.acquire(value, resp.ReplyBudget) // like a copied one
-	require.Equal(t, s.ReplyRoom(), lendable-(int64(len(value))-limit))
-}
-
 func TestReplyBudgetNextCharge(t *testing.T) {
 	for _, c := range []struct {
 		name                            string

@@ -17,15 +17,9 @@ var memoryChecks = []ruleCheck{
 	{"a transaction with a large GET gives up its keys", expireBesideLargeRead, []planted.Bug{"WantedKeysKept"}},
 	{"a transaction with a large SET gives up its keys", expireBesideLargeWrite, nil},
 	{"a transaction locks a congested key first", expireBehindCongestedKey, nil},
-	{"a pipelined transaction keeps its keys and passes", pipelineBehindWaiter, []planted.Bug{"FollowedTransactionYields"}},
-	{"it passes for a key of its client's next transaction", wantKeyOfNextTransaction, nil},
-	{"passing transactions do not starve a GET", readAmidPassing, nil},
-	{"replies pass while the frontend has room for them", passUpToReplyRoom, nil},
-	{"a GET passes if a transaction waits behind it", congestKeyAfterJoining, nil},
-	{"a transaction on one key passes too", passWithOneKey, nil},
-	{"a reply that outgrows its room waits like others", outgrowReplyRoom, nil},
+	{"a pipelined transaction keeps its keys", pipelineBehindWaiter, []planted.Bug{"FollowedTransactionYields"}},
 	{"the next pipeline of that client gives them up", func() error { return repeatPipeline(3 * step.TickInterval) }, nil},
-	{"it does so even if the first has passed at once", func() error { return repeatPipeline(0) }, nil},
+	{"it does so even if the first is wanted at once", func() error { return repeatPipeline(0) }, nil},
 	{"a recalled transaction follows the writes of its watched keys", watchWithoutKeys, nil},
 	{"a recalled transaction gets its memory", recallBesidePipelines, nil},
 	{"a script with a grant does not wait for a deadline", lockKeyOfWaitingTransaction, nil},
@@ -177,139 +171,18 @@ func expireBehindCongestedKey() error {
 }
 
 // pipelineBehindWaiter increments a in a transaction that waits for memory, and then b. No reader may see only the
-// second, or wait for the client that leaves its reply unread.
+// second. The reader gets no error, however long it waits.
 func pipelineBehindWaiter() error {
 	x := newMemoryWorld(nil)
 	defer x.Close()
 	x.run(excessRead)
 	tags := x.pipeline("incr a ; get file0", "incr b")
 	x.Pass(3 * step.TickInterval)
-	return cmp.Or(
-		x.check("the waiting transaction", tags[0], ""),
-		x.check("the later INCR", tags[1], "1"),
-		x.check("MGET", x.run("mget a b"), "[1 1]"))
-}
-
-// wantKeyOfNextTransaction reads a key of a transaction that waits for an earlier one of its pipeline. Until then only
-// that pipeline waits, so it must not pass.
-func wantKeyOfNextTransaction() error {
-	x := newMemoryWorld(nil)
-	defer x.Close()
-	x.run(excessRead)
-	tags := x.pipeline("incr a ; get file0", "incr a ; incr c", "incr a")
-	x.Pass(3 * step.TickInterval)
-	return cmp.Or(x.check("the waiting transaction", tags[0], ""), x.check("the GET", x.run("get c"), "1"))
-}
-
-// sendPassing sends a new client's pipeline that reads a file, and another client's GET of the counter that it locks.
-// It returns the tag of that GET.
-func (x memoryWorld) sendPassing(n int) uint64 {
-	x.pipeline(fmt.Sprintf("incr counter%d ; get file%d", n, n%8), "incr later")
-	return x.pipeline(fmt.Sprint("get counter", n))[0]
-}
-
-// readAmidPassing queues the GETs of eight files, while new transactions pass and their clients read slowly. The GETs
-// may take only a little longer than without those.
-func readAmidPassing() error {
-	countTicks := func(withPassing bool) (ticks, passed int) {
-		x := newMemoryWorld(nil)
-		defer x.Close()
-		x.Readers.PieceMillis, x.Readers.Pieces = step.TickInterval, 10
-		x.run(excessRead)
-		var reads []uint64
-		for _, line := range formatEach(memoryFiles, "get file%d")[8:] {
-			reads = append(reads, x.pipeline(line)...)
-		}
-		for ; ticks < 200 && x.countReplies(reads) < len(reads); ticks++ {
-			if withPassing {
-				x.sendPassing(ticks)
-			}
-			x.Pass(step.TickInterval)
-		}
-		return ticks, x.Router.Vitals().LongRuns.PassedTxns
-	}
-	alone, _ := countTicks(false)
-	if ticks, passed := countTicks(true); passed == 0 || ticks > 2*alone {
-		return fmt.Errorf("the GETs take %d ticks instead of %d, while %d transactions pass", ticks, alone, passed)
-	}
-	return nil
-}
-
-// passUpToReplyRoom lets transactions and rounds pass while no client reads. Their replies must fit into the room that
-// the frontend has. More pass once they are read, although the earlier replies are still unread.
-func passUpToReplyRoom() error {
-	pass := func(send func(memoryWorld, int) uint64) error {
-		x := newMemoryWorld(nil)
-		defer x.Close()
-		x.run(excessRead)
-		var reads []uint64
-		for n := range 8 {
-			reads = append(reads, send(x, n))
-		}
-		x.Pass(3 * step.TickInterval)
-		if n, room := x.countReplies(reads), x.Router.countReplyRoom(); n == 0 || n == len(reads) || room < 0 {
-			return fmt.Errorf("%d replies have passed, and leave room for %d bytes", n, room)
-		}
-		for range 3 {
-			for len(x.Router.unread) > 1 {
-				x.Router.readPiece(1)
-			}
-			x.Pass(3 * step.TickInterval)
-		}
-		if n := x.countReplies(reads); n < len(reads) {
-			return fmt.Errorf("only %d replies have passed", n)
-		}
-		return nil
-	}
-	return cmp.Or(pass(memoryWorld.sendPassing), pass(memoryWorld.sendBehindDownload))
-}
-
-// sendBehindDownload is sendPassing for a transaction that queues behind a GET of the file.
-func (x memoryWorld) sendBehindDownload(n int) uint64 {
-	x.pipeline(fmt.Sprint("get file", n), fmt.Sprintf("incr counter%d ; strlen file%[1]d", n))
-	return x.pipeline(fmt.Sprint("get counter", n))[0]
-}
-
-// passWithOneKey queues a transaction behind another that has only the file, and wants its second key.
-func passWithOneKey() error {
-	x := newMemoryWorld(nil)
-	defer x.Close()
-	x.run(excessRead)
-	x.pipeline("strlen file0 ; get file0", "incr later")
-	x.Pass(3 * step.TickInterval)
-	x.pipeline("incr a ; strlen file0", "incr later")
-	return x.check("the GET", x.run("get a"), "1")
-}
-
-// outgrowReplyRoom lets transactions pass with their first grants, whose replies then grow far beyond the room.
-func outgrowReplyRoom() error {
-	x := newMemoryWorld(nil)
-	defer x.Close()
-	x.run(excessRead)
-	for n := range 4 {
-		x.pipeline(fmt.Sprint("incr counter", n)+strings.Repeat(fmt.Sprint(" ; get file", n), 20), "incr later")
-		x.pipeline(fmt.Sprint("get counter", n))
-	}
-	x.Pass(3 * step.TickInterval)
-	x.Router.readPiece(0)
-	x.Pass(3 * step.TickInterval)
-	passed, room := x.Router.Vitals().LongRuns.PassedTxns, x.Router.countReplyRoom()
-	if passed == 0 || room < 0 || len(x.Router.unread) != 1 {
-		return fmt.Errorf("%d transactions have passed; %d replies leave room for %d bytes", passed, len(x.Router.unread), room)
-	}
-	return nil
-}
-
-// congestKeyAfterJoining queues a transaction behind a GET that has yet to learn that its value is large. That GET
-// passes only once another client wants the transaction's other key.
-func congestKeyAfterJoining() error {
-	x := newMemoryWorld(nil)
-	defer x.Close()
-	x.run(excessRead)
-	x.conn++
-	download := x.sendFrom(x.conn, "get file0")
-	x.run("incr a ; strlen file0")
-	return cmp.Or(x.check("the download", download, ""), x.check("the GET", x.run("get a"), "1"))
+	read := x.run("mget a b")
+	x.Pass(3 * x.Config.DeadlineMillis)
+	err := cmp.Or(x.check("the waiting transaction", tags[0], ""), x.check("the later INCR", tags[1], "1"))
+	x.finish()
+	return cmp.Or(err, x.check("MGET", read, "[1 1]"))
 }
 
 // watchWithoutKeys pipelines two writes while a transaction has given up its keys. The first is to a watched key, and
@@ -418,7 +291,7 @@ func readFieldsBesideFiles() error {
 }
 
 // repeatPipeline sends a batch job's pipeline twice, each time with another client's GET after a pause. Only the first
-// may pass the slow client.
+// may keep its keys.
 func repeatPipeline(pauseMillis int64) error {
 	x := newMemoryWorld(nil)
 	defer x.Close()

@@ -21,36 +21,19 @@ type Readers struct {
 type unreadPiece struct {
 	bytes  int64
 	readAt int64 // in monotonic milliseconds
-	passed bool  // it counts against replyRoomBytes, and was freed at once
-}
-
-// replyRoomBytes is the room for the unread replies that have step.Reply.Passed.
-const replyRoomBytes = 512 << 10
-
-// countReplyRoom returns the value for step.Effects.ReplyRoom.
-func (r *Router) countReplyRoom() int64 {
-	room := int64(replyRoomBytes)
-	for _, piece := range r.unread {
-		if piece.passed {
-			room -= piece.bytes
-		}
-	}
-	return room
 }
 
 // lendReply schedules the reading of a large reply.
-func (r *Router) lendReply(length int64, passed bool) {
+func (r *Router) lendReply(length int64) {
 	readers := &r.w.Readers
-	if readers.PieceMillis == 0 || passed {
-		r.freeBytes(length)
-	}
 	if readers.PieceMillis == 0 {
+		r.freeBytes(length)
 		return
 	}
 	at := r.w.now.Mono / 1e6
 	for left := max(1, readers.Pieces); left > 0; left-- {
 		at += readers.PieceMillis
-		r.unread = append(r.unread, unreadPiece{length / left, at, passed})
+		r.unread = append(r.unread, unreadPiece{length / left, at})
 		length -= length / left
 	}
 }
@@ -66,9 +49,7 @@ func (r *Router) freeBytes(length int64) {
 
 // readPiece frees the unread piece with this index.
 func (r *Router) readPiece(i int) {
-	if piece := r.unread[i]; !piece.passed {
-		r.freeBytes(piece.bytes)
-	}
+	r.freeBytes(r.unread[i].bytes)
 	r.unread = slices.Delete(r.unread, i, i+1)
 }
 

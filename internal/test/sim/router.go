@@ -214,7 +214,6 @@ func (r *Router) beginStep() {
 	}
 	r.stepped = r.w.now.Mono / 1e6
 	r.effects.ClientBytes = r.stepped / 1000 % 2 * r.w.Config.TotalBytes // every other second, nothing is free
-	r.effects.ReplyRoom = r.countReplyRoom()
 	r.effects.Libraries, r.effects.Routers = r.w.Libraries, r.w.RouterLevels
 }
 
@@ -281,7 +280,7 @@ func (r *Router) applyEffects() {
 		body := e.Bytes[rp.Bytes.From:rp.Bytes.To]
 		if rp.Value != nil {
 			body = rp.Value
-			r.lendReply(int64(len(body)), rp.Passed)
+			r.lendReply(int64(len(body)))
 		}
 		if r.OnReply != nil && !isReaderConn(rp.Conn) {
 			r.OnReply(rp, body)

@@ -73,7 +73,6 @@ func (ic *invariantChecker) checkVitals() {
 		{v.LongRuns.Listings > 0, stateScriptListed}, {v.LocksAll, stateAllLocked}, {v.Shortened > 0, stateRoundShortened},
 		{v.LongRuns.Postponements > 0, stateKeysPostponed}, {v.LongRuns.TicketlessYields > 0, stateTicketlessYield},
 		{v.LongRuns.Restarts[rounds.ReasonKeysWanted] > v.LongRuns.TicketlessYields, stateTicketedYield},
-		{v.LongRuns.PassedTxns > 0, stateTransactionPassed}, {v.LongRuns.PassedRounds > 0, stateRoundPassed},
 	} {
 		if is.reached {
 			ic.cover(is.state)

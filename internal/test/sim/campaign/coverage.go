@@ -110,8 +110,6 @@ const (
 	stateKeysPostponed
 	stateTicketedYield
 	stateTicketlessYield
-	stateTransactionPassed
-	stateRoundPassed
 	stateJournalDiskFull
 	stateListedMany
 	stateListedPart
@@ -290,8 +288,6 @@ var StateNames = [states]string{
 	stateKeysPostponed:         "memory: a transaction locked a congested key before its others",
 	stateTicketedYield:         "memory: a transaction with a ticket gave up its keys",
 	stateTicketlessYield:       "memory: a transaction without a ticket gave up its keys",
-	stateTransactionPassed:     "memory: a transaction that must keep its keys passed slow clients",
-	stateRoundPassed:           "memory: a round that blocked such a transaction passed slow clients",
 	stateJournalDiskFull:       "the journal's disk was full",
 	stateListedMany:            "a scan returned more than one key",
 	stateListedPart:            "a scan stopped within a partition and returned a cursor",

@@ -45,7 +45,6 @@ type Txns struct {
 type LongStats struct {
 	Restarts            [RestartReasons]int
 	Listings, ReadAhead int
-	Postponements       int // see txn_congestion.go
 	TicketlessYields    int // the restarts for ReasonKeysWanted of transactions without a ticket
 }
 
@@ -94,14 +93,7 @@ func (c *Txns) joinQueues(lead *Op, t *Txn) {
 		c.awaitStartingMemory(t, lead)
 		return
 	}
-	congested, others := c.splitByCongestion(t)
-	t.open = t.open || congested != nil
 	c.assignTicket(t)
-	if congested != nil {
-		t.postponed = others
-		c.lockByAge(t, congested)
-		return
-	}
 	if c.Work.locksGradually(t) {
 		t.makeLong()
 		c.Work.Long.add(t, c.Time.MonoMillis)
@@ -178,10 +170,6 @@ func (c *Txns) keyReady(o *Op) {
 
 // runTxn runs a transaction that holds all its locks. Then it locks more keys, refuses or commits.
 func (c *Txns) runTxn(t *Txn) {
-	if t.postponed != nil {
-		c.lockPostponed(t)
-		return
-	}
 	lead := c.Work.Ops.Get(t.Lead)
 	lead.Phase = PhaseLocked
 	t.restarts = 0

@@ -16,7 +16,7 @@ var memoryChecks = []ruleCheck{
 	{"a GET does not wait for a pipeline of transactions", readBesideTransactions, nil},
 	{"a transaction with a large GET gives up its keys", expireBesideLargeRead, []planted.Bug{"WantedKeysKept"}},
 	{"a transaction with a large SET gives up its keys", expireBesideLargeWrite, nil},
-	{"a transaction locks a congested key first", expireBehindCongestedKey, nil},
+	{"a transaction behind a waiting GET causes no error", queueBehindWaitingRead, nil},
 	{"a pipelined transaction keeps its keys", pipelineBehindWaiter, []planted.Bug{"FollowedTransactionYields"}},
 	{"the next pipeline of that client gives them up", func() error { return repeatPipeline(3 * step.TickInterval) }, nil},
 	{"it does so even if the first is wanted at once", func() error { return repeatPipeline(0) }, nil},
@@ -159,15 +159,17 @@ func expireBesideLargeWrite() error {
 	return x.expireCounters("set file0 " + strings.Repeat("s", 340_000))
 }
 
-func expireBehindCongestedKey() error {
-	expire := func(large string) error {
-		x := newMemoryWorld(nil)
-		defer x.Close()
-		x.run(excessRead)
-		x.run("get file0")
-		return x.expireCounters(large)
-	}
-	return cmp.Or(expire("get file0"), expire("set file0 "+strings.Repeat("s", fileBytes)))
+// queueBehindWaitingRead lets a transaction hold a counter for several deadlines, while its other key waits for memory.
+func queueBehindWaitingRead() error {
+	x := newMemoryWorld(nil)
+	defer x.Close()
+	x.run(excessRead)
+	x.run("get file0")
+	exec := x.run("incr a ; get file0")
+	x.run("incr a")
+	x.Pass(3 * x.Config.DeadlineMillis)
+	x.finish()
+	return cmp.Or(x.check("the transaction", exec, "["), x.check("the counter", x.run("get a"), "2"))
 }
 
 // pipelineBehindWaiter increments a in a transaction that waits for memory, and then b. No reader may see only the

@@ -7,8 +7,8 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// This file makes a trial's clients read their large replies late, so that transactions wait for memory, give up
-// their keys and postpone them.
+// This file makes a trial's clients read their large replies late, so that transactions wait for memory and give up
+// their keys.
 
 // leaveRepliesUnread starts the mix's first slow reader. No large reply is then read until readSomeReply.
 func (w *serialTrial) leaveRepliesUnread() {
@@ -25,17 +25,16 @@ func (w *serialTrial) readSomeReply() {
 }
 
 // memoryWaits counts the trials after which the core had reached each way around a wait for memory.
-type memoryWaits struct{ postponements, ticketedYields, ticketlessYields int }
+type memoryWaits struct{ ticketedYields, ticketlessYields int }
 
 func (m *memoryWaits) record(stats rounds.LongStats) {
-	m.postponements += min(1, stats.Postponements)
 	m.ticketedYields += min(1, stats.Restarts[rounds.ReasonKeysWanted]-stats.TicketlessYields)
 	m.ticketlessYields += min(1, stats.TicketlessYields)
 }
 
 func (m *memoryWaits) requireAll(t *testing.T) {
 	t.Logf("waits for memory: %+v", *m)
-	if min(m.postponements, m.ticketedYields, m.ticketlessYields) == 0 {
+	if min(m.ticketedYields, m.ticketlessYields) == 0 {
 		t.Errorf("the histories miss a way around a wait for memory: %+v", *m)
 	}
 }

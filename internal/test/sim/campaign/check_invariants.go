@@ -71,7 +71,7 @@ func (ic *invariantChecker) checkVitals() {
 	}{
 		{v.Shrunk > 0, stateShrunk}, {v.Suspects, stateSuspect}, {v.Batched > 0, stateJoined}, {v.Hot > 0, stateHot},
 		{v.LongRuns.Listings > 0, stateScriptListed}, {v.LocksAll, stateAllLocked}, {v.Shortened > 0, stateRoundShortened},
-		{v.LongRuns.Postponements > 0, stateKeysPostponed}, {v.LongRuns.TicketlessYields > 0, stateTicketlessYield},
+		{v.LongRuns.TicketlessYields > 0, stateTicketlessYield},
 		{v.LongRuns.Restarts[rounds.ReasonKeysWanted] > v.LongRuns.TicketlessYields, stateTicketedYield},
 	} {
 		if is.reached {

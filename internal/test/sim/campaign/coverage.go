@@ -107,7 +107,6 @@ const (
 	stateReplayWait
 	stateGrantWait
 	stateRoundShortened
-	stateKeysPostponed
 	stateTicketedYield
 	stateTicketlessYield
 	stateJournalDiskFull
@@ -285,7 +284,6 @@ var StateNames = [states]string{
 	stateReplayWait:            "memory: the replay of a hint waited",
 	stateGrantWait:             "memory: a transaction waited for a grant",
 	stateRoundShortened:        "memory: a round ran fewer commands instead of waiting",
-	stateKeysPostponed:         "memory: a transaction locked a congested key before its others",
 	stateTicketedYield:         "memory: a transaction with a ticket gave up its keys",
 	stateTicketlessYield:       "memory: a transaction without a ticket gave up its keys",
 	stateJournalDiskFull:       "the journal's disk was full",

@@ -28,7 +28,6 @@ const (
 	replayWaitRuns
 	grantWaitRuns
 	shortenedRoundRuns
-	postponedKeyRuns
 	ticketedYieldRuns
 	ticketlessYieldRuns
 	answeredStandbyReads
@@ -62,7 +61,6 @@ var floors = [shares]struct {
 	replayWaitRuns:       {5, "runs with slow readers in which the replay of a hint waited"},
 	grantWaitRuns:        {55, "runs with slow readers in which a transaction waited for a grant"},
 	shortenedRoundRuns:   {5, "runs with slow readers in which a round ran fewer commands"},
-	postponedKeyRuns:     {20, "runs with slow readers in which a transaction postponed keys"},
 	ticketedYieldRuns:    {25, "runs with slow readers in which a transaction with a ticket gave up its keys"},
 	ticketlessYieldRuns:  {30, "runs with slow readers in which a transaction without a ticket gave up its keys"},
 	answeredStandbyReads: {50, "reads of a standby that were answered, and compared with the restore points"},

@@ -170,8 +170,8 @@ func (e *env) countMemoryStates() {
 	for runs, s := range map[share]state{ //lint:order the shares are independent
 		heavyWaitRuns: stateHeavyWait, modestWaitRuns: stateModestWait, mediumWaitRuns: stateMediumWait,
 		sliceWaitRuns: stateSliceWait, replayWaitRuns: stateReplayWait, grantWaitRuns: stateGrantWait,
-		shortenedRoundRuns: stateRoundShortened, postponedKeyRuns: stateKeysPostponed,
-		ticketedYieldRuns: stateTicketedYield, ticketlessYieldRuns: stateTicketlessYield,
+		shortenedRoundRuns: stateRoundShortened,
+		ticketedYieldRuns:  stateTicketedYield, ticketlessYieldRuns: stateTicketlessYield,
 	} {
 		e.count(runs, e.out.Seen[s] > 0)
 	}

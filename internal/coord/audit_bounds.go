@@ -6,7 +6,6 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/healing"
 	"github.com/distributedstorage/ds/internal/coord/rounds"
 	"github.com/distributedstorage/ds/internal/coord/scrub"
-	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
@@ -67,12 +66,12 @@ func (c *Core) auditMediumValues() error {
 	return nil
 }
 
-// auditLargeMemory checks the memory limit for large values, which a single value beside the reserve may exceed.
+// auditLargeMemory checks the memory limit for large values, which a single value may exceed.
 func (c *Core) auditLargeMemory() (err error) {
 	_, maxBytes, _ := c.pages.AuditMemory()
 	c.work.Ops.Each(func(o *rounds.Op) { maxBytes = max(maxBytes, o.Charged) })
 	maxBytes = max(maxBytes, c.earlyCorrection.Audit().Memory)
-	if r := &c.work.Memory; r.Used-r.Handed > max(r.Limit, maxBytes+r.Limit/step.ReserveShare) {
+	if r := &c.work.Memory; r.Used-r.Handed > max(r.Limit, maxBytes) {
 		err = fmt.Errorf("%d bytes of large values are held, the limit is %d", r.Used-r.Handed, r.Limit)
 	}
 	return err

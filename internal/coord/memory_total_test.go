@@ -16,7 +16,7 @@ import (
 )
 
 // TestBudgetsShareTotal creates large values while the clients' buffers take none or all of the total. The
-// values are not modest, and so leave an eighth of the limit free.
+// values leave as much of the limit free as one of them takes.
 func TestBudgetsShareTotal(t *testing.T) {
 	const total, budget, pageBudget = 1 << 30, 1 << 20, 64 << 20
 	setRange := command.Table[slices.IndexFunc(command.Table, func(c *command.Command) bool { return c.Name == "setrange" })]

@@ -90,7 +90,7 @@ func (c *Core) AwaitsMemory() bool { return c.work.Memory.Waiting() > 0 || c.wor
 
 // MemoryWaiters counts what waits for each kind of memory. It is for tests.
 type MemoryWaiters struct {
-	Modest, Heavy   int // reservations of large values
+	Large           int // reservations of large values
 	Slices, Replays int // those among them that read a snapshot, or replay a hint
 	Medium          int // reservations of medium values
 	Grants          bool
@@ -99,9 +99,8 @@ type MemoryWaiters struct {
 // MemoryWaiters returns the current counts.
 func (c *Core) MemoryWaiters() MemoryWaiters {
 	large := &c.work.Memory
-	n := MemoryWaiters{Modest: large.WaitingModest(), Medium: c.work.Medium.Waiting(), Grants: c.work.AwaitsGrants()}
-	if large.Waiting() > 0 {
-		n.Heavy = large.Waiting() - n.Modest
+	n := MemoryWaiters{Large: large.Waiting(), Medium: c.work.Medium.Waiting(), Grants: c.work.AwaitsGrants()}
+	if n.Large > 0 {
 		_, _, n.Slices = c.pages.AuditMemory()
 		n.Replays = c.earlyCorrection.Audit().MemoryWaiters
 	}

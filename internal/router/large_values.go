@@ -11,9 +11,7 @@ import (
 // largeValueEvents queues notifications about large values (freed, sent, withdrawn) for the core. They
 // arise under connection locks, where the core can't be stepped, so the tick goroutine delivers them.
 type largeValueEvents struct {
-	budget  int64        // Config.LargeBytes
-	freed   atomic.Int64 // bytes, without those of modest pieces
-	modest  atomic.Int64 // freed bytes of modest pieces
+	freed   atomic.Int64 // bytes
 	awaited atomic.Bool  // operations wait for memory
 	wake    chan struct{}
 	mu      struct {
@@ -26,11 +24,7 @@ type largeValueEvents struct {
 // next tick, which saves a wake-up and a step for each reply.
 func (ct *clientTable) Freed(bytes int) {
 	n := &ct.large
-	if step.IsModest(n.budget, int64(bytes)) {
-		n.modest.Add(int64(bytes))
-	} else {
-		n.freed.Add(int64(bytes))
-	}
+	n.freed.Add(int64(bytes))
 	if n.awaited.Load() {
 		n.signal()
 	}
@@ -44,7 +38,7 @@ func (n *largeValueEvents) setAwaited(awaited bool) {
 	if awaited != n.awaited.Load() {
 		n.awaited.Store(awaited)
 	}
-	if awaited && n.freed.Load()+n.modest.Load() > 0 {
+	if awaited && n.freed.Load() > 0 {
 		n.signal()
 	}
 }
@@ -67,9 +61,8 @@ func (n *largeValueEvents) signal() {
 
 // drainTo appends the queued notifications to batch.
 func (n *largeValueEvents) drainTo(batch []step.Input) []step.Input {
-	modest := n.modest.Swap(0)
-	if bytes := n.freed.Swap(0) + modest; bytes > 0 {
-		batch = append(batch, step.Input{Kind: step.InFreed, Args: command.Args{N: bytes, M: modest}})
+	if bytes := n.freed.Swap(0); bytes > 0 {
+		batch = append(batch, step.Input{Kind: step.InFreed, Args: command.Args{N: bytes}})
 	}
 	n.mu.Lock()
 	batch = append(batch, n.mu.left...)

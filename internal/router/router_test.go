@@ -270,18 +270,17 @@ func TestEachHangUpPrecedesTheBatch(t *testing.T) {
 // Bytes that the core does not get back, or gets twice, stay in its budget for good.
 func TestFreedBytesOfAnySizeReachTheCoreOnce(t *testing.T) {
 	const budget = 64 << 20
-	ct := clientTable{base: &base{large: largeValueEvents{budget: budget, wake: make(chan struct{}, 1)}}}
-	for _, c := range []struct{ modest, large int64 }{{100, 0}, {0, budget}, {100, budget}} {
+	ct := clientTable{base: &base{large: largeValueEvents{wake: make(chan struct{}, 1)}}}
+	for _, c := range []struct{ short, large int64 }{{100, 0}, {0, budget}, {100, budget}} {
 		ct.large.setAwaited(false)
-		ct.Freed(int(c.modest))
+		ct.Freed(int(c.short))
 		ct.Freed(int(c.large))
 		ct.large.setAwaited(true)
 		require.Equal(t, len(ct.large.wake), 1)
 		<-ct.large.wake
 		inputs := ct.large.drainTo(nil)
 		require.Equal(t, len(inputs), 1)
-		require.Equal(t, inputs[0].Args.N, c.modest+c.large)
-		require.Equal(t, inputs[0].Args.M, c.modest)
+		require.Equal(t, inputs[0].Args.N, c.short+c.large)
 		require.Equal(t, len(ct.large.drainTo(nil)), 0)
 	}
 	ct.Freed(100) // while an operation waits

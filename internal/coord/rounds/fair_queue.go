@@ -3,21 +3,44 @@ package rounds
 import (
 	"cmp"
 	"container/heap"
-	"slices"
+	"container/list"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
 // fairQueue orders the reservations that wait for a budget, so that each client gets the same number of bytes
-// (self-clocked fair queuing). One command then does not wait for another client's whole pipeline. A client's own
+// (fair queuing). One command then does not wait for another client's whole pipeline. A client's own
 // reservations keep their order.
 //
 // A place is the number of bytes that each waiting client will have had when its reservation is served.
 type fairQueue struct {
 	waiters  waiterHeap
-	served   int64                 // the place of the latest waiter that was served
-	last     map[step.ConnID]int64 // the last place of each client that has a waiter
+	small    list.List // the waiters with small claims, oldest first
 	arrivals uint64
+
+	clock   int64 // the bytes that each client would have had if all were served at once
+	highest int64 // the highest place that was served
+
+	clients        map[step.ConnID]clientShare // those that wait, and those in idle
+	waitingClients int64
+	idle           []idleClient // oldest first
+}
+
+// clientShare is what a fairQueue knows about a client.
+type clientShare struct {
+	last    int64 // the place of its latest reservation
+	waiters int
+
+	// Only assertions read these.
+	lastServed  int64 // the bytes of its latest reservation that was served in order
+	servedEarly int64 // the bytes of those that have left the queue out of order
+}
+
+// idleClient is a client whose last waiter has left. It is remembered until the clock reaches that waiter's place, or
+// it would get more than its share by asking for one value at a time.
+type idleClient struct {
+	client step.ConnID
+	place  int64
 }
 
 // memoryWaiter is a pending reservation.
@@ -28,8 +51,11 @@ type memoryWaiter struct {
 	resume   func()
 	since    int64 // as Now.Mono
 
+	bytes   int64 // that it needed when it arrived
 	place   int64
-	arrival uint64 // orders equal places
+	arrival uint64        // orders equal places
+	index   int           // in fairQueue.waiters
+	small   *list.Element // in fairQueue.small, or nil
 
 	passes passCount
 }
@@ -41,7 +67,7 @@ func (q *fairQueue) first() *memoryWaiter { return q.waiters[0] }
 
 // placeFor returns the place of a client's next reservation of this many bytes.
 func (q *fairQueue) placeFor(client step.ConnID, bytes int64) int64 {
-	return max(q.served, q.last[client]) + bytes
+	return max(q.clock, q.clients[client].last) + bytes
 }
 
 // hasReached reports whether no waiter precedes a place.
@@ -49,33 +75,89 @@ func (q *fairQueue) hasReached(place int64) bool { return q.empty() || q.first()
 
 // push adds a waiter that needs this many bytes.
 func (q *fairQueue) push(w *memoryWaiter, bytes int64) {
-	if q.last == nil {
-		q.last = map[step.ConnID]int64{}
+	if q.clients == nil {
+		q.clients = map[step.ConnID]clientShare{}
 	}
 	q.arrivals++
-	w.place, w.arrival = q.placeFor(w.client, bytes), q.arrivals
+	w.arrival = q.arrivals
+	w.bytes = bytes
+	w.place = q.placeFor(w.client, bytes)
 	w.passes = passCount{largest: bytes}
-	q.last[w.client] = w.place
 	heap.Push(&q.waiters, w)
-}
 
-// pop removes and returns the first waiter.
-func (q *fairQueue) pop() *memoryWaiter {
-	q.served = q.first().place
-	return q.removeAt(0)
-}
-
-// indexOf returns the index of the waiter for a reservation, or -1.
-func (q *fairQueue) indexOf(reserved *int64) int {
-	return slices.IndexFunc(q.waiters, func(w *memoryWaiter) bool { return w.reserved == reserved })
-}
-
-func (q *fairQueue) removeAt(i int) *memoryWaiter {
-	w := heap.Remove(&q.waiters, i).(*memoryWaiter)
-	if q.last[w.client] == w.place {
-		delete(q.last, w.client)
+	share := q.clients[w.client]
+	if share.waiters == 0 {
+		q.waitingClients++
 	}
-	return w
+	share.waiters++
+	share.last = w.place
+	q.clients[w.client] = share
+}
+
+// pop removes the first waiter, and advances the clock by one client's share of its bytes. If the clock jumped to the
+// waiter's place, a new short claim would queue behind all long ones that arrived with that waiter. The clock stays
+// between the waiter's start and its place, so no client is ahead by more than one reservation.
+func (q *fairQueue) pop() {
+	w := q.first()
+	start := w.place - w.bytes
+	advanced := q.clock + max(1, w.bytes/q.waitingClients)
+	q.clock = min(max(start, advanced), w.place)
+	q.highest = max(q.highest, w.place)
+
+	share := q.clients[w.client]
+	share.lastServed = w.bytes
+	if share.waiters == 1 {
+		share.last = w.place // later ones may have left early
+		share.servedEarly = 0
+		q.idle = append(q.idle, idleClient{w.client, w.place})
+	}
+	q.remove(w, share)
+}
+
+// removeEarly removes any waiter, and does not advance the clock.
+func (q *fairQueue) removeEarly(w *memoryWaiter) {
+	share := q.clients[w.client]
+	share.servedEarly += w.bytes
+	q.remove(w, share)
+	if q.clients[w.client].waiters == 0 {
+		delete(q.clients, w.client) // the clock may stand still for long
+	}
+}
+
+// remove removes a waiter, and stores its client's share.
+func (q *fairQueue) remove(w *memoryWaiter, share clientShare) {
+	heap.Remove(&q.waiters, w.index)
+	q.unlistSmall(w)
+	share.waiters--
+	q.clients[w.client] = share
+	if share.waiters == 0 {
+		q.waitingClients--
+	}
+	if q.empty() {
+		q.clock = q.highest
+	}
+	q.forgetIdle()
+}
+
+// forgetIdle forgets the idle clients that the clock has reached.
+func (q *fairQueue) forgetIdle() {
+	for len(q.idle) > 0 && q.idle[0].place <= q.clock {
+		oldest := q.idle[0]
+		q.idle = q.idle[1:]
+		if share := q.clients[oldest.client]; share.waiters == 0 && share.last == oldest.place {
+			delete(q.clients, oldest.client)
+		}
+	}
+}
+
+// find returns the waiter for a reservation, or nil.
+func (q *fairQueue) find(reserved *int64) *memoryWaiter {
+	for _, w := range q.waiters {
+		if w.reserved == reserved {
+			return w
+		}
+	}
+	return nil
 }
 
 // waiterHeap implements heap.Interface. The lowest place is first.
@@ -87,9 +169,17 @@ func (h waiterHeap) Less(i, j int) bool {
 	return cmp.Or(cmp.Compare(h[i].place, h[j].place), cmp.Compare(h[i].arrival, h[j].arrival)) < 0
 }
 
-func (h waiterHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
+func (h waiterHeap) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].index = i
+	h[j].index = j
+}
 
-func (h *waiterHeap) Push(w any) { *h = append(*h, w.(*memoryWaiter)) }
+func (h *waiterHeap) Push(x any) {
+	w := x.(*memoryWaiter)
+	w.index = len(*h)
+	*h = append(*h, w)
+}
 
 func (h *waiterHeap) Pop() any {
 	last := len(*h) - 1

@@ -7,7 +7,7 @@ import (
 )
 
 // This file checks invariant 15, if StrictChecks is set. It counts the bytes that are granted while a reservation
-// waits, and uses neither the places of a fairQueue nor the credit of a class.
+// waits, and does not use the places of a fairQueue.
 
 const (
 	// maxPassFactor is how many times the largest reservation involved a client may get while another one waits. If
@@ -20,9 +20,7 @@ const (
 // passCount is the bytes that were granted while a reservation has waited. Only assertions read it.
 type passCount struct {
 	byClient map[step.ConnID]int64 // from its queue, since it has been the first of its client there
-	largest  int64                 // of those grants, and of its own request
-
-	ownClass, otherClass int64 // outside the reserve
+	largest  int64                 // of those grants, of its own request, and of what its client has had in advance
 }
 
 // assertFairToClients is called when a client gets n bytes ahead of the waiters of q.
@@ -38,6 +36,8 @@ func (q *fairQueue) assertFairToClients(client step.ConnID, n int64) {
 	}
 	for _, w := range q.waiters {
 		if w.client != client && w.arrival == firstArrival[w.client] {
+			own := q.clients[w.client]
+			w.passes.largest = max(w.passes.largest, own.lastServed+own.servedEarly)
 			w.countPass(client, n)
 		}
 	}
@@ -53,33 +53,6 @@ func (w *memoryWaiter) countPass(client step.ConnID, n int64) {
 	if got := p.byClient[client]; got > maxPassFactor*p.largest {
 		step.InvariantViolated(15, "connection %d gets %d bytes while connection %d waits for at most %d",
 			client, got, w.client, p.largest)
-	}
-}
-
-// assertFairToClasses is called when a reservation has been set to n bytes. Outside the reserve, one class may get
-// about as much as the other, whose waiters may belong to any number of clients.
-func (r *LargeMemory) assertFairToClasses(n int64) {
-	if !StrictChecks || r.Waiting() > maxCountedWaiters {
-		return
-	}
-	r.largestGrant = max(r.largestGrant, n)
-	if r.isModest(n) && r.modestUsed() <= r.Reserve() {
-		return
-	}
-	own, other := &r.heavy, &r.modest
-	if r.isModest(n) {
-		own, other = other, own
-	}
-	for _, w := range own.waiters {
-		w.passes.ownClass += n
-	}
-	for _, w := range other.waiters {
-		p := &w.passes
-		p.otherClass += n
-		if p.otherClass > maxPassFactor*max(r.Limit, r.largestGrant)+2*p.ownClass {
-			step.InvariantViolated(15, "one class gets %d bytes while connection %d waits, and its own class %d",
-				p.otherClass, w.client, p.ownClass)
-		}
 	}
 }
 

@@ -65,83 +65,200 @@ func TestOneClaimDoesNotWaitForAPipeline(t *testing.T) {
 	require.Equal(t, releases, 2)
 }
 
-// Slow clients have all heavy memory, and more wait. Modest traffic passes them for as long as they take, and does
-// not delay them.
-func TestModestClaimsPassWithoutDelayingHeavyOnes(t *testing.T) {
+// reply turns a reservation into an unsent reply.
+func (r *memoryRig) reply(c *testClaim) {
+	r.Lend(c.bytes)
+	r.release(c)
+}
+
+// stall fills the pool with unsent replies of this size, and returns the first claim that waits.
+func (r *memoryRig) stall(bytes int64) *testClaim {
+	for {
+		c := r.ask(1, bytes, nil)
+		if c.reserved == 0 {
+			return c
+		}
+		r.reply(c)
+	}
+}
+
+func TestShortClaimPrecedesLongOnesThatArrivedTogether(t *testing.T) {
 	r := newMemoryRig()
-	slow := r.ask(1, testLimit/8*7, nil)
-	next := r.ask(2, testLimit/8*7, nil)
-	for range 100 * step.ModestShare {
-		c := r.ask(3, testLimit/step.ModestShare, nil)
+	for client := range step.ConnID(48) {
+		r.ask(client, testLimit/4, nil)
+	}
+	for range 20 {
+		r.release(r.held[0])
+		c := r.ask(99, 100_000, nil)
 		require.Equal(t, c.reserved, c.bytes)
 		r.release(c)
 	}
-	for range 1000 {
-		r.ask(3, testLimit/step.ModestShare, nil)
+}
+
+func TestSmallClaimsDoNotWaitForUnsentReplies(t *testing.T) {
+	for _, bytes := range []int64{testLimit / 50, testLimit / 4, 2 * testLimit} {
+		r := newMemoryRig()
+		long := r.stall(bytes)
+		unsent := r.Handed
+		for range 2000 {
+			r.ask(2, 100_000, nil)
+		}
+		for len(r.held) > 0 {
+			require.Equal(t, r.Used <= unsent+testLimit/8, true)
+			r.reply(r.held[0])
+			r.freeReply(100_000)
+		}
+		require.Equal(t, r.Waiting(), 1)
+		r.freeReply(bytes)
+		require.Equal(t, long.reserved, bytes)
 	}
-	require.Equal(t, r.Used, testLimit)
-	r.release(slow)
-	for releases := 0; next.reserved == 0; releases++ { // the modest ones have had as much as the slow client
-		if r.release(r.held[0]); releases > step.ModestShare {
-			t.Fatal("the heavy claim still waits")
+}
+
+// Each piece that is sent is replaced by a small reply to another slow client.
+func TestUnreadSmallRepliesDoNotStarveTheQueue(t *testing.T) {
+	const small = testLimit / SmallClaimShare
+	r := newMemoryRig()
+	long := r.stall(testLimit / 4)
+	for seconds := 0; long.reserved == 0; seconds++ {
+		require.Equal(t, seconds < 120, true)
+		r.ask(2, small, nil)
+		for len(r.held) > 0 && long.reserved == 0 {
+			r.reply(r.held[0])
+		}
+		r.base.Time.LastMono += 1e9
+		r.freeReply(small)
+	}
+}
+
+func TestNewClientsNeitherStarveAClaimNorAccumulate(t *testing.T) {
+	r := newMemoryRig()
+	r.ask(0, testLimit, nil)
+	long := r.ask(0, testLimit, nil)
+	for client := range step.ConnID(10_000) {
+		r.ask(1+client, testLimit/4, nil)
+		if r.Waiting() > 10 {
+			r.release(r.held[0])
+		}
+		require.Equal(t, max(len(r.queue.clients), len(r.queue.idle)) < 100, true)
+		require.Equal(t, client > 100 && slices.Contains(r.queued, long), false)
+	}
+}
+
+func TestWaiterThatHasGrownDoesNotBlockSmallClaims(t *testing.T) {
+	const small = testLimit / SmallClaimShare
+	r := newMemoryRig()
+	r.stall(testLimit)
+	for r.Waiting() == 1 {
+		r.ask(2, small, nil)
+	}
+	r.queued[1].bytes *= 2
+	behind := r.ask(3, small, nil)
+	r.release(r.held[0])
+	require.Equal(t, behind.reserved, behind.bytes)
+	require.Equal(t, r.Waiting(), 2)
+}
+
+// poolModel checks each grant of a memoryRig.
+type poolModel struct {
+	*memoryRig
+	t      *testing.T
+	seed   uint64
+	clock  int64                // after the previous grant
+	passed map[overtaking]int64 // bytes, since the claim has been its client's first
+	last   [modelClients]int64  // the bytes of each client's latest grant in order
+	early  [modelClients]int64  // those out of order, since it has had no waiter
+}
+
+const modelClients = 5
+
+type overtaking struct {
+	waiting *testClaim
+	by      step.ConnID
+}
+
+func (m *poolModel) claim(client step.ConnID, bytes int64) {
+	w := &memoryWaiter{place: m.queue.placeFor(client, bytes), arrival: m.queue.arrivals + 1}
+	hasQueued := false
+	c := m.ask(client, bytes, func(c *testClaim) {
+		hasQueued = true
+		m.checkQueuedGrant(c, w)
+	})
+	if c.reserved > 0 && !hasQueued && (m.Waiting() > 0 || !m.leavesRoom(c)) {
+		m.checkEarlyGrant(c)
+	}
+}
+
+// leavesRoom reports whether a new grant leaves as much free as it takes, up to an eighth, or may exceed the limit.
+func (m *poolModel) leavesRoom(c *testClaim) bool {
+	isAlone := len(m.held) == 1 && m.Handed <= testLimit/4*3
+	return isAlone || testLimit-m.Used >= min(c.bytes, testLimit/8)
+}
+
+func (m *poolModel) checkEarlyGrant(c *testClaim) {
+	if c.bytes > testLimit/64 || m.Handed <= testLimit/4*3 || m.Used-m.Handed > testLimit/8 {
+		m.t.Fatalf("seed %d: %d bytes are granted with %d used and %d unsent", m.seed, c.bytes, m.Used, m.Handed)
+	}
+}
+
+func (m *poolModel) checkQueuedGrant(c *testClaim, w *memoryWaiter) {
+	isFirst := m.queue.empty() || waiterHeap{w, m.queue.first()}.Less(0, 1)
+	if isFirst && m.leavesRoom(c) {
+		m.checkClock(c, w.place)
+		m.checkFairness(c)
+		m.last[c.client] = c.bytes
+	} else {
+		m.checkEarlyGrant(c)
+		m.early[c.client] += c.bytes
+	}
+	if !slices.ContainsFunc(m.queued, func(other *testClaim) bool { return other.client == c.client }) {
+		m.early[c.client] = 0
+	}
+	m.clock = m.queue.clock
+}
+
+// checkClock checks that a grant has advanced the clock by one client's share, within the claim's start and place.
+func (m *poolModel) checkClock(c *testClaim, place int64) {
+	clients := map[step.ConnID]bool{c.client: true}
+	for _, other := range m.queued {
+		clients[other.client] = true
+	}
+	want := min(place, max(place-c.bytes, m.clock+c.bytes/int64(len(clients))))
+	if got := m.queue.clock; got < m.clock || len(m.queued) > 0 && got != want {
+		m.t.Fatalf("seed %d: the clock moves from %d to %d, want %d", m.seed, m.clock, got, want)
+	}
+}
+
+// checkFairness checks that no client gets more than a waiting one asks for and has had in advance.
+func (m *poolModel) checkFairness(granted *testClaim) {
+	var seen [modelClients]bool
+	for _, c := range m.queued {
+		if seen[c.client] {
+			continue
+		}
+		seen[c.client] = true
+		pair := overtaking{c, granted.client}
+		if _, again := m.passed[pair]; !again {
+			m.passed[pair] = 0 // this claim may have queued long before
+			continue
+		}
+		m.passed[pair] += granted.bytes
+		if m.passed[pair] > c.bytes+m.last[c.client]+m.early[c.client] {
+			m.t.Fatalf("seed %d: a client has had %d bytes while a claim of %d waits", m.seed, m.passed[pair], c.bytes)
 		}
 	}
 }
 
-func TestValueAboveTheLimitLeavesTheReserve(t *testing.T) {
-	r := newMemoryRig()
-	r.ask(1, 100_000, nil)
-	for _, bytes := range []int64{2 * testLimit, 100_000} {
-		require.Equal(t, r.ask(2, bytes, nil).reserved, bytes)
-	}
-}
-
-func TestWaiterThatHasGrownLeavesTheModestQueue(t *testing.T) {
-	r := newMemoryRig()
-	r.ask(1, testLimit/8*7, nil)
-	first := r.ask(2, testLimit/step.ModestShare, nil)
-	for r.Waiting() == 0 {
-		r.ask(2, testLimit/step.ModestShare, nil)
-	}
-	r.queued[0].bytes *= 2
-	behind := r.ask(3, testLimit/step.ModestShare, nil)
-	r.release(first)
-	require.Equal(t, behind.reserved, behind.bytes)
-	require.Equal(t, r.Waiting(), 1)
-}
-
-// TestLargeMemoryModel runs random claims, releases and replies. The limit must hold, every waiter must be served,
-// and no client may get much more than one that waits in the same class.
+// TestLargeMemoryModel runs random claims, releases and replies. Every waiter must be served.
 func TestLargeMemoryModel(t *testing.T) {
-	const clients = 5
-	type overtaking struct {
-		waiting *testClaim
-		by      step.ConnID
-	}
-	sizes := []int64{40_000, testLimit / step.ModestShare, testLimit / 32, testLimit / 4, 2 * testLimit}
+	sizes := []int64{40_000, testLimit / SmallClaimShare, testLimit / 32, testLimit / 4, 2 * testLimit}
 	for seed := range require.Seeds(t, uint64(100)) {
 		rng, r := rand.New(rand.NewPCG(seed, 0)), newMemoryRig()
+		m := poolModel{memoryRig: r, t: t, seed: seed, passed: map[overtaking]int64{}}
 		var replies []int64
-		passed := map[overtaking]int64{} // bytes, since the claim has been its client's first in its class
-		countGrant := func(granted *testClaim) {
-			var seen [clients]bool
-			for _, c := range r.queued {
-				if seen[c.client] || r.isModest(c.bytes) != r.isModest(granted.bytes) {
-					continue
-				}
-				seen[c.client] = true
-				pair := overtaking{c, granted.client}
-				if _, again := passed[pair]; !again {
-					passed[pair] = 0 // this claim may have queued long before
-				} else if passed[pair] += granted.bytes; passed[pair] > c.bytes {
-					t.Fatalf("seed %d: a client has had %d bytes while a claim of %d waits", seed, passed[pair], c.bytes)
-				}
-			}
-		}
 		for i := 0; i < 2000 || len(r.held)+len(replies) > 0; i++ {
 			switch action := rng.IntN(5); {
 			case action < 2 && i < 2000:
-				r.ask(step.ConnID(rng.IntN(clients)), sizes[rng.IntN(len(sizes))], countGrant)
+				m.claim(step.ConnID(rng.IntN(modelClients)), sizes[rng.IntN(len(sizes))])
 			case action < 4 && len(r.held) > 0:
 				c := r.held[rng.IntN(len(r.held))]
 				if action == 3 {
@@ -153,36 +270,33 @@ func TestLargeMemoryModel(t *testing.T) {
 				r.freeReply(replies[0])
 				replies = replies[1:]
 			}
-			r.checkLimit(t, seed)
+			m.checkLimit()
 		}
-		if r.Used != 0 || r.modestUsed() != 0 || r.Waiting() != 0 || len(r.heavy.last)+len(r.modest.last) != 0 {
+		remembered := len(r.queue.clients) + len(r.queue.idle) + r.queue.small.Len()
+		if r.Used != 0 || r.longUnsent != 0 || r.Waiting() != 0 || remembered != 0 {
 			t.Fatalf("seed %d: in the end the state is %+v", seed, r.LargeMemory)
 		}
 	}
 }
 
 func (r *memoryRig) freeReply(bytes int64) {
-	if r.isModest(bytes) {
-		r.Freed(bytes, bytes)
-	} else {
-		r.Freed(bytes, 0)
-	}
+	r.Freed(bytes)
 	r.Admit()
 }
 
-// checkLimit checks that only one heavy reservation, beside the reserve, may exceed the limit.
-func (r *memoryRig) checkLimit(t *testing.T, seed uint64) {
-	var heavy, modest, heavyClaims int64
-	for _, c := range r.held {
-		if r.isModest(c.bytes) {
-			modest += c.bytes
-		} else {
-			heavy += c.bytes
-			heavyClaims++
-		}
+// checkLimit checks that only a single reservation may exceed the limit, and that no claim waits needlessly.
+func (m *poolModel) checkLimit() {
+	var reserved int64
+	for _, c := range m.held {
+		reserved += c.bytes
 	}
-	isAlone := heavyClaims == 1 && modest <= r.Reserve()
-	if heavy+modest != r.Used-r.Handed || heavy+max(modest, r.Reserve()) > r.Limit && !isAlone {
-		t.Fatalf("seed %d: %d bytes in %d heavy claims, and %d modest ones", seed, heavy, heavyClaims, modest)
+	if reserved != m.Used-m.Handed || reserved > testLimit && len(m.held) > 1 {
+		m.t.Fatalf("seed %d: %d bytes in %d claims", m.seed, reserved, len(m.held))
+	}
+	if m.queue.empty() {
+		return
+	}
+	if n := m.queue.first().bytes; testLimit-m.Used-n >= min(n, testLimit/8) {
+		m.t.Fatalf("seed %d: a claim of %d bytes waits with %d used", m.seed, n, m.Used)
 	}
 }

@@ -2,16 +2,16 @@ package rounds
 
 import "github.com/distributedstorage/ds/internal/coord/step"
 
-// memoryTurn is a place in the queues of LargeMemory, for a transaction, which cannot hold a reservation.
+// memoryTurn is a place in the queue of LargeMemory, for a transaction, which cannot hold a reservation.
 //
-// A turn that is served does not advance a queue. So it is never ahead of the first waiter of either queue, whom
-// transactions with shorter replies could otherwise pass forever.
+// A turn that is served does not advance the queue. So it is never ahead of the first waiter, whom
+// transactions with shorter replies could otherwise pass forever. For the same reason it counts from the highest place
+// that was served, and not from the clock.
 type memoryTurn struct {
 	state  memoryTurnState
 	client step.ConnID
 	bytes  int64
-
-	heavyPlace, modestPlace int64
+	place  int64
 }
 
 type memoryTurnState uint8
@@ -24,24 +24,18 @@ const (
 
 // takeTurn returns a turn for a client's reply of n bytes.
 func (r *LargeMemory) takeTurn(client step.ConnID, n int64) memoryTurn {
-	placeIn := func(q *fairQueue) int64 {
-		switch {
-		case q.empty():
-			return q.served
-		case q != r.queueFor(n):
-			return q.first().place
-		}
-		return max(q.first().place, q.placeFor(client, n))
+	q := &r.queue
+	place := q.highest
+	if !q.empty() {
+		place = max(q.first().place, q.highest+n, q.placeFor(client, n))
 	}
-	return memoryTurn{
-		state: turnTaken, client: client, bytes: n, heavyPlace: placeIn(&r.heavy), modestPlace: placeIn(&r.modest),
-	}
+	return memoryTurn{state: turnTaken, client: client, bytes: n, place: place}
 }
 
 // advanceTurn marks a turn as reached once the reservations before it have been granted.
 func (r *LargeMemory) advanceTurn(t *memoryTurn) {
-	if t.state == turnTaken && r.heavy.hasReached(t.heavyPlace) && r.modest.hasReached(t.modestPlace) {
+	if t.state == turnTaken && r.queue.hasReached(t.place) {
 		t.state = turnReached
-		r.queueFor(t.bytes).assertFairToClients(t.client, t.bytes)
+		r.queue.assertFairToClients(t.client, t.bytes)
 	}
 }

@@ -1,7 +1,6 @@
 package rounds
 
 import (
-	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
@@ -31,12 +30,12 @@ func (c *Work) reserveForRun(o *Op, bytes int) bool {
 // awaitRunMemory runs o's commands again once there is memory for pages or replies of this size. The
 // reservation grows with each wait, so the waits end.
 //
-// A round that needs much only because it has many commands runs fewer of them instead, so that it does not queue
-// with the transfers of files.
+// A round that needs much only because it has many commands runs fewer of them instead, so that its claim is
+// small. A pipeline of short commands would otherwise wait for slow clients while the spool is full.
 func (c *Rounds) awaitRunMemory(o *Op, bytes int) {
 	o.pages.release()
-	if modest := c.Work.Memory.Limit / step.ModestShare / collectionCopies; o.maxCommands > 1 && int64(bytes) > modest {
-		fitting := int64(o.maxCommands) * modest / int64(bytes)
+	if small := c.Work.Memory.Limit / SmallClaimShare / collectionCopies; o.maxCommands > 1 && int64(bytes) > small {
+		fitting := int64(o.maxCommands) * small / int64(bytes)
 		o.maxCommands = max(1, int(fitting*3/4)) // their sizes differ
 		c.Work.countShortened()
 		c.Work.Pages.Later(func() { c.useRecord(o) })

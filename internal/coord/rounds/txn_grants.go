@@ -234,9 +234,9 @@ func (c *Txns) blocksGranted(t *Txn) bool {
 // replyBytes returns an estimate of the reply for which t wants its grant.
 func (m *txnMemory) replyBytes() int64 { return m.wanted / (1 + replyCopies) }
 
-// mayReplyAtLength reports whether t may build a reply that does not fit into the reserve of large values.
+// mayReplyAtLength reports whether t may build a reply that does not fit into the headroom of large values.
 func (c *Txns) mayReplyAtLength(t *Txn) bool {
-	return t.memory.large && !c.Work.Memory.fitsReserve(t.memory.replyBytes())
+	return t.memory.large && !c.Work.Memory.isSmallReply(t.memory.replyBytes())
 }
 
 // excessUnsent returns the bytes of unsent replies above the budget for large values. Only the replies of

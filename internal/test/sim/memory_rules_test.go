@@ -26,6 +26,7 @@ var memoryChecks = []ruleCheck{
 	{"transactions do not starve a GET", func() error { return readAmid("get file%d ; get a", "get big") }, nil},
 	{"GETs do not starve a transaction", func() error { return readAmid("get file%d", "get big ; get a") }, nil},
 	{"pipelined HGETs do not queue with files", readFieldsBesideFiles, nil},
+	{"short commands do not wait for slow clients", runShortBesideFiles, nil},
 }
 
 const (
@@ -270,7 +271,7 @@ func readAmid(format, line string) error {
 	return nil
 }
 
-// readFieldsBesideFiles pipelines 250 HGETs, whose pages together are not modest, while the reads of files wait.
+// readFieldsBesideFiles pipelines 250 HGETs, whose pages together are no small claim, while the reads of files wait.
 func readFieldsBesideFiles() error {
 	x := newMemoryWorld(func(c *step.Config) { c.LargeBytes, c.Trees.CacheBytes = 4<<20, 1 })
 	defer x.Close()
@@ -313,4 +314,34 @@ func repeatPipeline(pauseMillis int64) error {
 		read = x.run("get k")
 	}
 	return cmp.Or(x.check("the second transaction", exec, ""), x.check("the GET beside it", read, "1"))
+}
+
+// runShortBesideFiles pipelines short commands that need many times the budget for large values, while unread replies
+// fill it and further reads wait.
+func runShortBesideFiles() error {
+	x := newMemoryWorld(func(c *step.Config) { c.LargeBytes, c.MaxValue = 16<<20, 4<<20 })
+	defer x.Close()
+	x.run("set big " + strings.Repeat("b", 4<<20))
+	x.run("set medium " + strings.Repeat("m", 30_000))
+	var download uint64
+	for range 6 {
+		download = x.run("get big")
+	}
+	x.Readers.PieceMillis = 0 // for later replies
+	for _, c := range []struct{ format, want string }{
+		{"setrange s%d 2000 x", "2001"},
+		{"incr a%d ; get medium", "[1 "},
+		{"incr b%d ; get medium ; get medium", "[1 "},
+	} {
+		tags := x.pipeline(formatEach(300, c.format)...)
+		for waited := 0; x.countReplies(tags) < len(tags) && waited < 5000; waited += step.TickInterval {
+			x.Pass(step.TickInterval)
+		}
+		for _, tag := range tags {
+			if err := x.check(c.format, tag, c.want); err != nil {
+				return err
+			}
+		}
+	}
+	return x.check("the last download", download, "")
 }

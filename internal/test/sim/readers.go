@@ -41,9 +41,6 @@ func (r *Router) lendReply(length int64) {
 // freeBytes queues the input which says that a piece of a reply has been sent.
 func (r *Router) freeBytes(length int64) {
 	in := step.Input{Kind: step.InFreed, Args: command.Args{N: length}}
-	if step.IsModest(r.w.Config.LargeBytes, length) {
-		in.M = length
-	}
 	r.queue = append(r.queue, in)
 }
 

@@ -100,8 +100,7 @@ const (
 	stateChunked
 	stateCutOff
 	stateWithdrawn
-	stateHeavyWait
-	stateModestWait
+	stateLargeWait
 	stateMediumWait
 	stateSliceWait
 	stateReplayWait
@@ -277,8 +276,7 @@ var StateNames = [states]string{
 	stateChunked:               "a large value was sent in several chunks",
 	stateCutOff:                "a link closed during the transfer of a large value",
 	stateWithdrawn:             "a queued large value was canceled before it was sent",
-	stateHeavyWait:             "memory: a heavy reservation waited",
-	stateModestWait:            "memory: a modest reservation waited",
+	stateLargeWait:             "memory: a reservation of large values waited",
 	stateMediumWait:            "memory: the read of a medium value waited",
 	stateSliceWait:             "memory: the read of a snapshot's slice waited",
 	stateReplayWait:            "memory: the replay of a hint waited",

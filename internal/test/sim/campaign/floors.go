@@ -21,8 +21,7 @@ const (
 	productionRuns
 	twoCoreRuns
 	busyRuns
-	heavyWaitRuns
-	modestWaitRuns
+	largeWaitRuns
 	mediumWaitRuns
 	sliceWaitRuns
 	replayWaitRuns
@@ -54,8 +53,7 @@ var floors = [shares]struct {
 	productionRuns:       {20, "runs with three routers, collections and two replicas"},
 	twoCoreRuns:          {10, "runs with three routers in which two received requests as leader at once"},
 	busyRuns:             {90, "runs with at least 10 answered calls"},
-	heavyWaitRuns:        {60, "runs with slow readers in which a heavy reservation waited"},
-	modestWaitRuns:       {8, "runs with slow readers in which a modest reservation waited"},
+	largeWaitRuns:        {60, "runs with slow readers in which a reservation of large values waited"},
 	mediumWaitRuns:       {15, "runs with slow readers in which the read of a medium value waited"},
 	sliceWaitRuns:        {6, "runs with slow readers in which the read of a slice waited"},
 	replayWaitRuns:       {5, "runs with slow readers in which the replay of a hint waited"},

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/rounds"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
@@ -20,10 +21,10 @@ const (
 	fileKeys         = 8  // the keys that such a run adds
 
 	mediumBytes = 3 * wire.ShortValue
-	modestBytes = wire.LargeValue + 100
-	heavyBytes  = 2 * modestBytes
-	// roomyBudget is the lowest budget for which a value of modestBytes is modest.
-	roomyBudget = step.ModestShare * modestBytes
+	lightBytes  = wire.LargeValue + 100
+	heavyBytes  = 2 * lightBytes
+	// roomyBudget is the lowest budget for which a value of lightBytes is a small claim.
+	roomyBudget = rounds.SmallClaimShare * lightBytes
 )
 
 func hasSlowReaders(seed uint64) bool {
@@ -84,11 +85,11 @@ func (t *scenario) selectFile(i int) *Key {
 	return &t.r.p.Keys[t.key]
 }
 
-// writeFiles writes two medium values, two modest ones, and otherwise heavy ones.
+// writeFiles writes two medium values, two barely large ones, and otherwise heavy ones.
 func (t *scenario) writeFiles() {
 	for i := range fileKeys {
 		k, value := t.selectFile(i), t.uniqueValue()
-		length := [...]int{mediumBytes, modestBytes, heavyBytes, heavyBytes}[i/2]
+		length := [...]int{mediumBytes, lightBytes, heavyBytes, heavyBytes}[i/2]
 		value = append(value, bytes.Repeat([]byte{'~'}, length-len(value))...)
 		t.sendInput(step.Input{Cmd: command.Set, DB: k.DB, Key: k.Name, Args: command.Args{Value: value}})
 		t.r.w.Settle()
@@ -97,7 +98,7 @@ func (t *scenario) writeFiles() {
 
 // readFiles pipelines more reads of the files than the budget for large values holds.
 func (t *scenario) readFiles() {
-	for range 1 + t.r.p.Config.LargeBytes/(2*modestBytes+4*heavyBytes) {
+	for range 1 + t.r.p.Config.LargeBytes/(2*lightBytes+4*heavyBytes) {
 		for _, i := range t.rng.Perm(fileKeys) {
 			t.readFile(i)
 		}
@@ -153,7 +154,7 @@ func (e *env) coverMemoryWaiters() {
 		reached bool
 		state
 	}{
-		{n.Heavy > 0, stateHeavyWait}, {n.Modest > 0, stateModestWait}, {n.Medium > 0, stateMediumWait},
+		{n.Large > 0, stateLargeWait}, {n.Medium > 0, stateMediumWait},
 		{n.Slices > 0, stateSliceWait}, {n.Replays > 0, stateReplayWait}, {n.Grants, stateGrantWait},
 	} {
 		if is.reached {
@@ -168,7 +169,7 @@ func (e *env) countMemoryStates() {
 		return
 	}
 	for runs, s := range map[share]state{ //lint:order the shares are independent
-		heavyWaitRuns: stateHeavyWait, modestWaitRuns: stateModestWait, mediumWaitRuns: stateMediumWait,
+		largeWaitRuns: stateLargeWait, mediumWaitRuns: stateMediumWait,
 		sliceWaitRuns: stateSliceWait, replayWaitRuns: stateReplayWait, grantWaitRuns: stateGrantWait,
 		shortenedRoundRuns: stateRoundShortened,
 		ticketedYieldRuns:  stateTicketedYield, ticketlessYieldRuns: stateTicketlessYield,

@@ -16,7 +16,8 @@ import (
 // replies.
 //
 // A run does not wait while it holds keys that others want. It gives them up, keeps its place in the queue, and is
-// recalled when its memory is free. That needs a transaction that may be overtaken: see Stalls.
+// recalled when its memory is free. That needs a transaction that may be overtaken: see Stalls. Any other one may skip
+// its turn among the large values instead.
 
 // grantRequest is a transaction's place in Work.grants.
 type grantRequest struct {
@@ -255,7 +256,15 @@ func (c *Txns) awaitsClients(t *Txn, earlier *grantPass) bool {
 		*turn = c.Work.Memory.takeTurn(t.client, m.replyBytes())
 	}
 	c.Work.Memory.advanceTurn(turn)
-	return turn.state != turnReached || c.excessUnsent() > 0
+	awaitsTurn := turn.state != turnReached && !c.maySkipTurn(t)
+	return awaitsTurn || c.excessUnsent() > 0
+}
+
+// maySkipTurn reports whether t must keep keys that others want, while no reservation waits for unsent replies. Such
+// transactions cannot starve the queue: once their replies stop it, the first waiter gets freed memory before they do.
+func (c *Txns) maySkipTurn(t *Txn) bool {
+	keepsKeys := t.awaitsMemory() && !c.Work.Stalls.mayArriveLater(c.request(t))
+	return keepsKeys && !c.Work.Memory.isMostlyUnsent() && c.holdsWantedKeys(t)
 }
 
 // hasRoomFor reports whether the memory that t wants is free. One transaction may use the whole budget. The

@@ -26,8 +26,8 @@ import (
 //     earlier turn of its client.
 //  14. Every change of a key reaches the clients that watch it or wait for it.
 //  15. While a reservation waits for memory, no other client gets much more than it asks for, or than its own
-//     client has just had. Small claims in the headroom are exempt. A transaction that may be overtaken does not
-//     wait for memory with keys that others want.
+//     client has just had. Small claims in the headroom are exempt, and so are transactions that must keep wanted
+//     keys. A transaction that may be overtaken does not wait for memory with keys that others want.
 //
 // The expensive checks of 11 to 15 run only in the simulator and in race builds (rounds.StrictChecks).
 

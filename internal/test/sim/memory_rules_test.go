@@ -18,6 +18,7 @@ var memoryChecks = []ruleCheck{
 	{"a transaction with a large SET gives up its keys", expireBesideLargeWrite, nil},
 	{"a transaction behind a waiting GET causes no error", queueBehindWaitingRead, nil},
 	{"a pipelined transaction keeps its keys", pipelineBehindWaiter, []planted.Bug{"FollowedTransactionYields"}},
+	{"it skips its turn if they are wanted, and starves no GET", skipTurnsBesideReads, nil},
 	{"the next pipeline of that client gives them up", func() error { return repeatPipeline(3 * step.TickInterval) }, nil},
 	{"it does so even if the first is wanted at once", func() error { return repeatPipeline(0) }, nil},
 	{"a recalled transaction follows the writes of its watched keys", watchWithoutKeys, nil},
@@ -344,4 +345,26 @@ func runShortBesideFiles() error {
 		}
 	}
 	return x.check("the last download", download, "")
+}
+
+// skipTurnsBesideReads queues the GETs of eight clients. Before each reply is read, another transaction arrives that
+// must keep a wanted key. The first must precede most of the GETs, and these must still end.
+func skipTurnsBesideReads() error {
+	x := newMemoryWorld(nil)
+	defer x.Close()
+	x.run(excessRead)
+	var reads, counters []uint64
+	for _, line := range formatEach(8, "get file%d") {
+		reads = append(reads, x.run(line))
+	}
+	for n := 0; n < 40 && x.countReplies(reads) < len(reads); n++ {
+		x.pipeline(fmt.Sprintf("incr counter%d ; get file%d", n, 8+n%8), "incr later")
+		counters = append(counters, x.run(fmt.Sprint("get counter", n)))
+		x.Router.readPiece(0)
+		x.Pass(3 * step.TickInterval)
+		if x.countReplies(reads) > len(reads)/2 && x.countReplies(counters) == 0 {
+			return fmt.Errorf("the wanted key waits for %d GETs", x.countReplies(reads))
+		}
+	}
+	return x.check("the last GET", reads[len(reads)-1], fmt.Sprint(fileBytes))
 }

@@ -5,7 +5,7 @@ import "github.com/distributedstorage/ds/internal/coord/peers"
 // ReplayAudit sums the resources that all replays hold.
 type ReplayAudit struct {
 	Servers       []peers.ReplayState // Active and Bytes, per server
-	Memory        int64               // bytes reserved in rounds.LargeMemory
+	Memory        int64               // bytes reserved in rounds.Work.Memory
 	MemoryWaiters int                 // replays that wait for memory
 	Repairs       int                 // replays that wait for the repair of their key
 }

@@ -36,7 +36,7 @@ type replay struct {
 	waiting  reqtable.Copies // replicas whose response is outstanding
 	phase    replayPhase
 	unpinned bool   // the hint is no longer reqtable.Slot.Busy
-	reserved int64  // bytes reserved in rounds.LargeMemory
+	reserved int64  // bytes reserved in rounds.Work.Memory
 	buf      []byte // holds the value
 }
 
@@ -152,7 +152,7 @@ func (c *EarlyCorrection) startReplay(s *peers.Server, e *reqtable.Slot) {
 	}
 }
 
-// memoryNeeded returns the bytes that the replay must reserve in rounds.LargeMemory.
+// memoryNeeded returns the bytes that the replay must reserve in rounds.Work.Memory.
 func (p *replay) memoryNeeded() int64 {
 	if p.Head.Length <= wire.LargeValue {
 		return 0

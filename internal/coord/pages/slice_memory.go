@@ -5,7 +5,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
-// Budget is the memory for large values and replies. rounds.LargeMemory implements it.
+// Budget is the memory for large values and replies. memory.Pool implements it.
 type Budget interface {
 	Claim(reserved *int64, needs int64) bool
 	Wait(client step.ConnID, reserved *int64, needs func() int64, resume func())

@@ -63,5 +63,5 @@ func (c *Work) unchargeBurst(o *Op, replies Queue) {
 	for r := replies.First; r != nil; r = r.Next {
 		surplus -= min(surplus, collectionCopies*int64(len(r.Reply.Bytes)))
 	}
-	c.Memory.setReservation(&o.Charged, o.Charged-surplus)
+	c.Memory.SetReservation(&o.Charged, o.Charged-surplus)
 }

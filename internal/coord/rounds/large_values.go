@@ -6,7 +6,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// This file says how much of LargeMemory an operation needs, and how it shares large values.
+// This file says how much of Work.Memory an operation needs, and how it shares large values.
 
 // ResetBuffer returns b truncated for reuse. It returns nil for a large b, which may still have readers.
 func ResetBuffer(b []byte) []byte {

@@ -175,7 +175,7 @@ func (c *Rounds) serveFromCache(r *Request) bool {
 	if !completed || c.env.Trees.Lacks() || rec.SawExpired > c.Journal.Expired() {
 		return false
 	}
-	if n := len(r.Reply.Bytes); n > wire.LargeValue && !c.Work.Memory.hasRoom(int64(n)) {
+	if n := len(r.Reply.Bytes); n > wire.LargeValue && !c.Work.Memory.HasRoom(int64(n)) {
 		r.Reply = command.Reply{}
 		return false
 	}

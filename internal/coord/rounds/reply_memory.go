@@ -1,21 +1,22 @@
 package rounds
 
 import (
+	"github.com/distributedstorage/ds/internal/coord/memory"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// The pages that a command reads and the reply that it builds count against LargeMemory. Their size is known
+// The pages that a command reads and the reply that it builds count against Work.Memory. Their size is known
 // only during the run, so:
 //
 //   - A round reserves memory before it reads pages, and after a run with large replies. If there is none, the
 //     round discards pages and results, waits, and runs again.
-//   - A transaction may wait for keys, so it cannot hold LargeMemory. Before it uses a large page or builds a
+//   - A transaction may wait for keys, so it cannot hold Work.Memory. Before it uses a large page or builds a
 //     large reply, it checks that there is room. Otherwise it waits for a grant: see Txns.hasRoomFor.
 
 const (
 	// collectionCopies is how often a member is in memory: in its page and in the reply.
 	collectionCopies = 2
-	// A round starts no further command once its replies have 1/roundShare of LargeMemory.
+	// A round starts no further command once its replies have 1/roundShare of Work.Memory.
 	roundShare = 16
 	// minLargeGrant covers the pages that a long run reads ahead, and a reply made of them.
 	minLargeGrant = 512 << 10
@@ -34,7 +35,7 @@ func (c *Work) reserveForRun(o *Op, bytes int) bool {
 // small. A pipeline of short commands would otherwise wait for slow clients while the spool is full.
 func (c *Rounds) awaitRunMemory(o *Op, bytes int) {
 	o.pages.release()
-	if small := c.Work.Memory.Limit / SmallClaimShare / collectionCopies; o.maxCommands > 1 && int64(bytes) > small {
+	if small := c.Work.Memory.Limit / memory.SmallClaimShare / collectionCopies; o.maxCommands > 1 && int64(bytes) > small {
 		fitting := int64(o.maxCommands) * small / int64(bytes)
 		o.maxCommands = max(1, int(fitting*3/4)) // their sizes differ
 		c.Work.countShortened()
@@ -64,5 +65,5 @@ func (m *txnMemory) noteSize(bytes int64) { m.large = m.large || bytes > wire.La
 // mustAwaitLargeMemory reports whether t needs a grant to use this many bytes, however few they are for a
 // transaction.
 func (c *Txns) mustAwaitLargeMemory(t *Txn, bytes int64) bool {
-	return t.memory.large && bytes > t.memory.charged && !c.Work.Memory.hasRoom(c.ungrantedBytes(t)+bytes)
+	return t.memory.large && bytes > t.memory.charged && !c.Work.Memory.HasRoom(c.ungrantedBytes(t)+bytes)
 }

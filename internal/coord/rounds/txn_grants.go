@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/coord/memory"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
@@ -22,13 +23,13 @@ import (
 // grantRequest is a transaction's place in Work.grants.
 type grantRequest struct {
 	queued   bool
-	recalled bool       // it has given up its keys, and may now lock them again
-	recalls  int64      // how often that has happened
-	turn     memoryTurn // among the reservations of large values; a transaction takes only one
-	since    int64      // the start of its wait, as Now.Mono; 0 if it does not wait
-	yieldAt  int64      // from when it gives up keys that others want, in monotonic milliseconds
-	refuseAt int64      // see expectUngrantedMemory; in monotonic milliseconds, or 0
-	overdue  bool       // see assertKeysGivenUp
+	recalled bool        // it has given up its keys, and may now lock them again
+	recalls  int64       // how often that has happened
+	turn     memory.Turn // among the reservations of large values; a transaction takes only one
+	since    int64       // the start of its wait, as Now.Mono; 0 if it does not wait
+	yieldAt  int64       // from when it gives up keys that others want, in monotonic milliseconds
+	refuseAt int64       // see expectUngrantedMemory; in monotonic milliseconds, or 0
+	overdue  bool        // see assertKeysGivenUp
 }
 
 // awaitGrant suspends t's run until it has the memory that it wants.
@@ -237,7 +238,7 @@ func (m *txnMemory) replyBytes() int64 { return m.wanted / (1 + replyCopies) }
 
 // mayReplyAtLength reports whether t may build a reply that does not fit into the headroom of large values.
 func (c *Txns) mayReplyAtLength(t *Txn) bool {
-	return t.memory.large && !c.Work.Memory.isSmallReply(t.memory.replyBytes())
+	return t.memory.large && !c.Work.Memory.IsSmallReply(t.memory.replyBytes())
 }
 
 // excessUnsent returns the bytes of unsent replies above the budget for large values. Only the replies of
@@ -252,11 +253,11 @@ func (c *Txns) awaitsClients(t *Txn, earlier *grantPass) bool {
 	if !c.mayReplyAtLength(t) {
 		return c.excessUnsent()+m.wanted > m.limit
 	}
-	if turn.state == turnNone && !earlier.waiting[t.client] {
-		*turn = c.Work.Memory.takeTurn(t.client, m.replyBytes())
+	if !turn.IsTaken() && !earlier.waiting[t.client] {
+		*turn = c.Work.Memory.TakeTurn(t.client, m.replyBytes())
 	}
-	c.Work.Memory.advanceTurn(turn)
-	awaitsTurn := turn.state != turnReached && !c.maySkipTurn(t)
+	c.Work.Memory.AdvanceTurn(turn)
+	awaitsTurn := !turn.IsReached() && !c.maySkipTurn(t)
 	return awaitsTurn || c.excessUnsent() > 0
 }
 
@@ -264,7 +265,7 @@ func (c *Txns) awaitsClients(t *Txn, earlier *grantPass) bool {
 // transactions cannot starve the queue: once their replies stop it, the first waiter gets freed memory before they do.
 func (c *Txns) maySkipTurn(t *Txn) bool {
 	keepsKeys := t.awaitsMemory() && !c.Work.Stalls.mayArriveLater(c.request(t))
-	return keepsKeys && !c.Work.Memory.isMostlyUnsent() && c.holdsWantedKeys(t)
+	return keepsKeys && !c.Work.Memory.IsMostlyUnsent() && c.holdsWantedKeys(t)
 }
 
 // hasRoomFor reports whether the memory that t wants is free. One transaction may use the whole budget. The
@@ -278,7 +279,7 @@ func (c *Txns) hasRoomFor(t *Txn) bool {
 		}
 	}
 	others := sum - largest
-	if others > large.available() || c.mayReplyAtLength(t) && others+large.Handed > large.Limit {
+	if others > large.Available() || c.mayReplyAtLength(t) && others+large.Handed > large.Limit {
 		return false
 	}
 	return c.fitsBudget(t)

@@ -12,7 +12,7 @@ import (
 // All transactions share one memory budget, Config.TxnBytes. A transaction that needs more than the whole of
 // it is refused. Small ones have a reserve beyond it, so that large ones never delay them.
 //
-// A run that grows large waits for a grant of memory (txn_grants.go). Unlike a holder of LargeMemory, it
+// A run that grows large waits for a grant of memory (txn_grants.go). Unlike a holder of Work.Memory, it
 // cannot know its needs in advance. So if several wait while they hold memory, and no earlier run is about to
 // release its own, the latest is preempted: it releases what it can, and starts again once that amount is free.
 //

@@ -6,14 +6,14 @@ import (
 	"math/rand/v2"
 
 	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/coord/rounds"
+	"github.com/distributedstorage/ds/internal/coord/memory"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/test/sim/oracle"
 )
 
 // Runs in which clients leave large replies unread, so that work waits for each kind of memory. The core's own
-// assertions count what others get meanwhile (internal/coord/rounds/invariant_memory.go).
+// assertions count what others get meanwhile (internal/coord/memory/invariant.go).
 
 const (
 	slowReadersOneIn = 8  // of the runs with collections and without edits
@@ -24,7 +24,7 @@ const (
 	lightBytes  = wire.LargeValue + 100
 	heavyBytes  = 2 * lightBytes
 	// roomyBudget is the lowest budget for which a value of lightBytes is a small claim.
-	roomyBudget = rounds.SmallClaimShare * lightBytes
+	roomyBudget = memory.SmallClaimShare * lightBytes
 )
 
 func hasSlowReaders(seed uint64) bool {

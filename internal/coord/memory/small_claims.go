@@ -1,4 +1,4 @@
-package rounds
+package memory
 
 // While the spool is full, slow clients hold the pool and its queue stands still. Short commands need the pool too: for
 // the pages of a round, for the value that SETRANGE creates, or for the joint reply of a transaction. So small claims
@@ -12,41 +12,41 @@ const (
 	maxStandstillNanos = 60e9
 )
 
-func (r *LargeMemory) isSmall(n int64) bool { return r.headroom() > 0 && n <= r.Limit/SmallClaimShare }
+func (p *Pool) isSmall(n int64) bool { return p.headroom() > 0 && n <= p.Limit/SmallClaimShare }
 
 // fitsHeadroom reports whether n bytes are a small claim, and may join the bytes that are used of the headroom.
-func (r *LargeMemory) fitsHeadroom(used, n int64) bool {
-	return r.isSmall(n) && used+n <= r.headroom() && !r.isStarving()
+func (p *Pool) fitsHeadroom(used, n int64) bool {
+	return p.isSmall(n) && used+n <= p.headroom() && !p.isStarving()
 }
 
-func (r *LargeMemory) isStarving() bool {
-	return r.queue.hasLong() && r.base.Time.LastMono-r.advancedAt > maxStandstillNanos
+func (p *Pool) isStarving() bool {
+	return p.queue.hasLong() && p.base.Time.LastMono-p.advancedAt > maxStandstillNanos
 }
 
 // admitsEarly reports whether a claim gets n bytes ahead of those that wait for unsent replies.
-func (r *LargeMemory) admitsEarly(n int64) bool {
-	return r.isMostlyUnsent() && r.fitsHeadroom(r.Used-r.longUnsent, n)
+func (p *Pool) admitsEarly(n int64) bool {
+	return p.IsMostlyUnsent() && p.fitsHeadroom(p.Used-p.longUnsent, n)
 }
 
-// isSmallReply reports whether a transaction may build a reply of n bytes without a turn.
-func (r *LargeMemory) isSmallReply(n int64) bool { return r.fitsHeadroom(r.Handed-r.longUnsent, n) }
+// IsSmallReply reports whether a transaction may build a reply of n bytes without a turn.
+func (p *Pool) IsSmallReply(n int64) bool { return p.fitsHeadroom(p.Handed-p.longUnsent, n) }
 
 // admitSmall grants the oldest small claim if the headroom allows. It reports whether the next one should be tried.
-func (r *LargeMemory) admitSmall() bool {
-	w := r.queue.firstSmall()
+func (p *Pool) admitSmall() bool {
+	w := p.queue.firstSmall()
 	if w == nil {
 		return false
 	}
 	n := w.needs()
-	if !r.isSmall(n) { // further commands have joined its round
-		r.queue.unlistSmall(w)
+	if !p.isSmall(n) { // further commands have joined its round
+		p.queue.unlistSmall(w)
 		return true
 	}
-	if !r.charge(w.reserved, n, r.admitsEarly) {
+	if !p.charge(w.reserved, n, p.admitsEarly) {
 		return false
 	}
-	r.queue.removeEarly(w)
-	r.base.RecordMemoryWait(r.budget, w.since)
+	p.queue.removeEarly(w)
+	p.base.RecordMemoryWait(p.budget, w.since)
 	w.resume()
 	return true
 }
@@ -55,16 +55,16 @@ func (r *LargeMemory) admitSmall() bool {
 func (q *fairQueue) hasLong() bool { return len(q.waiters) > q.small.Len() }
 
 // firstSmall returns the oldest waiter with a small claim, or nil.
-func (q *fairQueue) firstSmall() *memoryWaiter {
+func (q *fairQueue) firstSmall() *waiter {
 	if e := q.small.Front(); e != nil {
-		return e.Value.(*memoryWaiter)
+		return e.Value.(*waiter)
 	}
 	return nil
 }
 
-func (q *fairQueue) listSmall(w *memoryWaiter) { w.small = q.small.PushBack(w) }
+func (q *fairQueue) listSmall(w *waiter) { w.small = q.small.PushBack(w) }
 
-func (q *fairQueue) unlistSmall(w *memoryWaiter) {
+func (q *fairQueue) unlistSmall(w *waiter) {
 	if w.small != nil {
 		q.small.Remove(w.small)
 		w.small = nil

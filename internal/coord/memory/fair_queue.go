@@ -1,4 +1,4 @@
-package rounds
+package memory
 
 import (
 	"cmp"
@@ -17,6 +17,7 @@ type fairQueue struct {
 	waiters  waiterHeap
 	small    list.List // the waiters with small claims, oldest first
 	arrivals uint64
+	strict   bool // see invariant.go
 
 	clock   int64 // the bytes that each client would have had if all were served at once
 	highest int64 // the highest place that was served
@@ -43,8 +44,8 @@ type idleClient struct {
 	place  int64
 }
 
-// memoryWaiter is a pending reservation.
-type memoryWaiter struct {
+// waiter is a pending reservation.
+type waiter struct {
 	client   step.ConnID
 	reserved *int64       // the waiter's current reservation, in bytes
 	needs    func() int64 // returns the bytes that it needs now
@@ -63,7 +64,7 @@ type memoryWaiter struct {
 func (q *fairQueue) empty() bool { return len(q.waiters) == 0 }
 
 // first returns the waiter that is served next. The queue must not be empty.
-func (q *fairQueue) first() *memoryWaiter { return q.waiters[0] }
+func (q *fairQueue) first() *waiter { return q.waiters[0] }
 
 // placeFor returns the place of a client's next reservation of this many bytes.
 func (q *fairQueue) placeFor(client step.ConnID, bytes int64) int64 {
@@ -74,7 +75,7 @@ func (q *fairQueue) placeFor(client step.ConnID, bytes int64) int64 {
 func (q *fairQueue) hasReached(place int64) bool { return q.empty() || q.first().place > place }
 
 // push adds a waiter that needs this many bytes.
-func (q *fairQueue) push(w *memoryWaiter, bytes int64) {
+func (q *fairQueue) push(w *waiter, bytes int64) {
 	if q.clients == nil {
 		q.clients = map[step.ConnID]clientShare{}
 	}
@@ -115,7 +116,7 @@ func (q *fairQueue) pop() {
 }
 
 // removeEarly removes any waiter, and does not advance the clock.
-func (q *fairQueue) removeEarly(w *memoryWaiter) {
+func (q *fairQueue) removeEarly(w *waiter) {
 	share := q.clients[w.client]
 	share.servedEarly += w.bytes
 	q.remove(w, share)
@@ -125,7 +126,7 @@ func (q *fairQueue) removeEarly(w *memoryWaiter) {
 }
 
 // remove removes a waiter, and stores its client's share.
-func (q *fairQueue) remove(w *memoryWaiter, share clientShare) {
+func (q *fairQueue) remove(w *waiter, share clientShare) {
 	heap.Remove(&q.waiters, w.index)
 	q.unlistSmall(w)
 	share.waiters--
@@ -151,7 +152,7 @@ func (q *fairQueue) forgetIdle() {
 }
 
 // find returns the waiter for a reservation, or nil.
-func (q *fairQueue) find(reserved *int64) *memoryWaiter {
+func (q *fairQueue) find(reserved *int64) *waiter {
 	for _, w := range q.waiters {
 		if w.reserved == reserved {
 			return w
@@ -161,7 +162,7 @@ func (q *fairQueue) find(reserved *int64) *memoryWaiter {
 }
 
 // waiterHeap implements heap.Interface. The lowest place is first.
-type waiterHeap []*memoryWaiter
+type waiterHeap []*waiter
 
 func (h waiterHeap) Len() int { return len(h) }
 
@@ -176,7 +177,7 @@ func (h waiterHeap) Swap(i, j int) {
 }
 
 func (h *waiterHeap) Push(x any) {
-	w := x.(*memoryWaiter)
+	w := x.(*waiter)
 	w.index = len(*h)
 	*h = append(*h, w)
 }

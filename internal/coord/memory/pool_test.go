@@ -1,4 +1,4 @@
-package rounds
+package memory
 
 import (
 	"math/rand/v2"
@@ -11,9 +11,9 @@ import (
 
 const testLimit = 64 << 20
 
-// memoryRig is a LargeMemory with its holders and waiters.
+// memoryRig is a Pool with its holders and waiters.
 type memoryRig struct {
-	LargeMemory
+	Pool
 	held   []*testClaim // in the order of their grants
 	queued []*testClaim
 }
@@ -25,7 +25,7 @@ type testClaim struct {
 
 func newMemoryRig() *memoryRig {
 	base := &step.Base{Effects: &step.Effects{}}
-	return &memoryRig{LargeMemory: LargeMemory{Limit: testLimit, base: base, budget: step.LargeBudget}}
+	return &memoryRig{Pool: NewPool(base, step.LargeBudget, testLimit, true)}
 }
 
 // ask reserves memory as an operation does. It calls onGrant, unless that is nil, if the claim has had to wait.
@@ -177,7 +177,7 @@ type overtaking struct {
 }
 
 func (m *poolModel) claim(client step.ConnID, bytes int64) {
-	w := &memoryWaiter{place: m.queue.placeFor(client, bytes), arrival: m.queue.arrivals + 1}
+	w := &waiter{place: m.queue.placeFor(client, bytes), arrival: m.queue.arrivals + 1}
 	hasQueued := false
 	c := m.ask(client, bytes, func(c *testClaim) {
 		hasQueued = true
@@ -200,7 +200,7 @@ func (m *poolModel) checkEarlyGrant(c *testClaim) {
 	}
 }
 
-func (m *poolModel) checkQueuedGrant(c *testClaim, w *memoryWaiter) {
+func (m *poolModel) checkQueuedGrant(c *testClaim, w *waiter) {
 	isFirst := m.queue.empty() || waiterHeap{w, m.queue.first()}.Less(0, 1)
 	if isFirst && m.leavesRoom(c) {
 		m.checkClock(c, w.place)
@@ -248,8 +248,8 @@ func (m *poolModel) checkFairness(granted *testClaim) {
 	}
 }
 
-// TestLargeMemoryModel runs random claims, releases and replies. Every waiter must be served.
-func TestLargeMemoryModel(t *testing.T) {
+// TestPoolModel runs random claims, releases and replies. Every waiter must be served.
+func TestPoolModel(t *testing.T) {
 	sizes := []int64{40_000, testLimit / SmallClaimShare, testLimit / 32, testLimit / 4, 2 * testLimit}
 	for seed := range require.Seeds(t, uint64(100)) {
 		rng, r := rand.New(rand.NewPCG(seed, 0)), newMemoryRig()
@@ -274,7 +274,7 @@ func TestLargeMemoryModel(t *testing.T) {
 		}
 		remembered := len(r.queue.clients) + len(r.queue.idle) + r.queue.small.Len()
 		if r.Used != 0 || r.longUnsent != 0 || r.Waiting() != 0 || remembered != 0 {
-			t.Fatalf("seed %d: in the end the state is %+v", seed, r.LargeMemory)
+			t.Fatalf("seed %d: in the end the state is %+v", seed, r.Pool)
 		}
 	}
 }

@@ -1,0 +1,48 @@
+// Package memory implements the pools that limit the large and medium values in the router's core.
+//
+// A claim that finds no room in a Pool waits in a queue that gives each client the same number of bytes
+// (fair_queue.go). A transaction cannot hold a reservation, and takes a Turn in that queue instead.
+//
+// # Budgets of the router
+//
+// Waiting for a budget is safe because of what its holders wait for. Those of the core are in package rounds:
+//
+//	budget         holder                             waits for
+//	large values   a round, a repair, a replay,       servers, the journal and pages; never another key
+//	               the read of a snapshot's slice
+//	               a reply, lent to the frontend      the spool
+//	medium values  a read and its round               servers, the journal, pages and large values
+//	transactions   the locks, values, writes and      keys, servers, the journal, a Turn and a larger
+//	               reply of a transaction or script   grant; preemption breaks a deadlock
+//	deliveries     a popped job                       its receipt, or its return; only pops depend on it
+//
+// Those of the frontend are in internal/frontend/respserver:
+//
+//	budget         holder                             waits for
+//	requests       a command that awaits its reply    the core
+//	               the start of an arriving command,  its client
+//	               or of an open transaction
+//	commands       a pending command                  the core
+//	replies        an expected reply, or one behind   the core
+//	               an earlier command
+//	               an unread reply                    the spool
+//	               a shared pub/sub message           its subscribers; it stays in memory
+//
+// Once the request budget is full, the rest of an arriving command or an open transaction goes to the spool. When it
+// is complete, it gets a grant or the single overdraft, and so waits for no other client.
+//
+// The remaining budgets have no queue for memory:
+//
+//	budget         holder                             waits for
+//	request table  a hint                             its server; hints collapse into dirty flags
+//	feed backlog   a change for a backup or a dump    its reader
+//	caches         a record, a page, a fetched value  nothing; it is evicted
+//	indexer        the search process                 nothing; its share is set aside while it runs
+//
+// The budgets share one total (internal/coord/memory_total.go).
+//
+// # Without the spool
+//
+// While the spool is full or frozen, unread replies wait for their clients. So do the claims behind them, and the
+// commands on keys that such a claim keeps locked. Small claims go ahead (small_claims.go).
+package memory

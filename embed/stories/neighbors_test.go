@@ -14,7 +14,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-// Modest commands pass the queues for memory, but must not starve a value of the maximum size.
+// Shorter commands get memory sooner, but must not starve a value of the maximum size.
 //
 //test:large
 func TestLargestValueBesideModestOnes(t *testing.T) {

@@ -94,7 +94,7 @@ func countBegun(clients []*slowClient) (n int) {
 	return n
 }
 
-// fillMemoryWithDownloads starts twelve slow downloads, of which most wait for memory. It also sets the file "report".
+// fillMemoryWithDownloads starts twelve slow downloads, which exceed the memory. It also sets the file "report".
 func (s *scenario) fillMemoryWithDownloads() (downloads []*slowClient) {
 	files := numberedKeys("file", 12)
 	s.setFiles(append(files, "report")...)
@@ -105,17 +105,17 @@ func (s *scenario) fillMemoryWithDownloads() (downloads []*slowClient) {
 	return downloads
 }
 
-// expectDownloadsWaiting fails the test if it has waited for the turns of those downloads. Then it finishes them.
-func (s *scenario) expectDownloadsWaiting(downloads []*slowClient) {
-	if begun := countBegun(downloads); begun >= 9 {
-		s.Errorf("the other clients have waited until %d downloads had begun", begun)
+// expectDownloadsRunning fails the test if it has waited for the end of a download. Then it finishes them.
+func (s *scenario) expectDownloadsRunning(downloads []*slowClient) {
+	if slices.ContainsFunc(downloads, func(c *slowClient) bool { return c.received.Load() >= downloadBytes }) {
+		s.Error("the other clients have waited for the end of a download")
 	}
 	s.finishDownloads(downloads)
 }
 
 // A pipelined transaction and a blocking command cannot give up their keys. The other clients of those keys do not wait
 // for slow downloads, however often that happens.
-func TestTransactionsPassSlowDownloads(t *testing.T) {
+func TestTransactionsBesideSlowDownloads(t *testing.T) {
 	s := startSizedStore(t, 1, 256)
 	downloads := s.fillMemoryWithDownloads()
 	element := strings.Repeat("e", 2<<20)
@@ -133,12 +133,12 @@ func TestTransactionsPassSlowDownloads(t *testing.T) {
 		require.Eventually(t, "the element has moved", func() bool { return s.client.LLen(s.ctx, target).Val() == 1 })
 		s.finishDownloads([]*slowClient{worker})
 	}
-	s.expectDownloadsWaiting(downloads)
+	s.expectDownloadsRunning(downloads)
 }
 
-// One long reply has exceeded the memory for large values when jobs pass. Their replies must not make the router
+// One long reply has exceeded the memory for large values when jobs run. Their replies must not make the router
 // disconnect clients, whether they are sent or wait behind an earlier one.
-func TestPassingTransactionsDisconnectNobody(t *testing.T) {
+func TestSlowTransactionsDisconnectNobody(t *testing.T) {
 	for name, before := range map[string][]string{"sent": nil, "queued": {"GET earlier"}} {
 		t.Run(name, func(t *testing.T) {
 			s := startSizedStore(t, 1, 256)
@@ -160,7 +160,7 @@ func TestPassingTransactionsDisconnectNobody(t *testing.T) {
 					answered.Add(1)
 				})
 			}
-			require.Eventually(t, "jobs pass", func() bool { return answered.Load() >= 3 })
+			require.Eventually(t, "all jobs to run", func() bool { return int(answered.Load()) == len(reports) })
 			goal := clients[0].received.Load() + 200_000
 			require.Eventually(t, "a download continues", func() bool { return clients[0].received.Load() > goal })
 			s.finishDownloads(clients)

@@ -154,8 +154,7 @@ func (r spoolRig) prepareLongRange() pipelinePart {
 func TestSpoolServesAllSizesBesidePausedTransfers(t *testing.T) {
 	runSpoolLayouts(t, func(r spoolRig) {
 		const sentFirst = smallMaxValue * 3 / 4
-		file := generateValue(0, smallMaxValue)
-		r.do("SET", "file", file)
+		file := r.setFiles()
 		uploads, keys := r.dialMany("upload"), numberedKeys("upload", pausedClients)
 		for i, c := range uploads {
 			c.send(formatArray("SET", keys[i], file)[:sentFirst])
@@ -217,7 +216,7 @@ func TestSpoolYieldsDiskToData(t *testing.T) {
 	countWrites := func(withReaders bool) int {
 		r := startSpoolRigOnSmallDisk(t)
 		defer r.leader.Kill()
-		r.do("SET", "file", generateValue(0, smallMaxValue))
+		r.setFiles()
 		if withReaders {
 			r.requestDownloads()
 			r.awaitSpooled()
@@ -238,15 +237,14 @@ func TestSpoolYieldsDiskToData(t *testing.T) {
 // The spool holds bytes only while clients pause.
 func TestSpoolGauge(t *testing.T) {
 	runSpoolLayouts(t, func(r spoolRig) {
-		file := generateValue(0, smallMaxValue)
-		r.do("SET", "file", file)
+		file := r.setFiles()
 		var reading sync.WaitGroup
 		defer reading.Wait()
 		var hasRead atomic.Bool
 		reading.Go(func() {
 			defer hasRead.Store(true)
 			for range 10 {
-				if err := r.admin.Get(r.Context(), "file").Err(); err != nil {
+				if err := r.admin.Get(r.Context(), "file0").Err(); err != nil {
 					r.Error(err)
 				}
 			}

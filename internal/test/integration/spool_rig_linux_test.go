@@ -89,15 +89,27 @@ func (r spoolRig) dialMany(purpose string) (clients []endingClient) {
 	return clients
 }
 
-// requestDownloads returns clients that have requested the key "file" more often than their sockets can hold, and
-// the number of each one's requests.
+// pausedFiles exceed the budgets, although readers of one key share its value.
+const pausedFiles = 6
+
+// setFiles writes the keys of requestDownloads, and returns their value.
+func (r spoolRig) setFiles() string {
+	file := generateValue(0, smallMaxValue)
+	for n := range pausedFiles {
+		r.do("SET", fmt.Sprint("file", n), file)
+	}
+	return file
+}
+
+// requestDownloads returns clients that have requested a key from setFiles more often than their sockets can hold,
+// and the number of each one's requests.
 func (r spoolRig) requestDownloads() (clients []endingClient, requests int) {
-	clients, requests = r.dialMany("download"), 2
+	clients, requests = r.dialMany("download"), 3
 	if r.routes[0].proxied {
 		requests = 4
 	}
-	for _, c := range clients {
-		c.send(strings.Repeat("GET file\r\n", requests))
+	for n, c := range clients {
+		c.send(strings.Repeat(fmt.Sprintf("GET file%d\r\n", n%pausedFiles), requests))
 	}
 	return clients, requests
 }

@@ -64,7 +64,7 @@ func (p *pressureProbe) repeat(t *testing.T, db *redis.Client, pressureEnded, lo
 	time.Sleep(probeDelay)
 	for began := time.Now(); !loadsEnded.Load(); began = time.Now() {
 		err := p.run(t.Context(), db, 0)
-		for p.sharesKey && isContention(err) && !loadsEnded.Load() {
+		for p.sharesKey && isContention(err) && time.Since(began) < maxPressureWait {
 			time.Sleep(probePause)
 			err = p.run(t.Context(), db, 0)
 		}

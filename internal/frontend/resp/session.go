@@ -200,6 +200,11 @@ func (s *Session) StaysSmallTransaction(n int) bool {
 	return s.dispatcher.handlers.transaction.tx.memory+len(s.input.unparsed())+n <= smallTransaction
 }
 
+// CountMissingBytes returns the bytes that complete the argument being received.
+func (s *Session) CountMissingBytes() int {
+	return max(0, s.parser.argumentEnd()-len(s.input.unparsed()))
+}
+
 // CommandsReceived returns the number of commands that the session has taken from its input.
 func (s *Session) CommandsReceived() uint64 { return s.received }
 

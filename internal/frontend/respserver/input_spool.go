@@ -16,17 +16,18 @@ type spooledInput struct {
 	spoolUser
 	queue   *spool.Queue
 	framer  *resp.Framer
+	bytes   int         // in the queue, or loaded from it
 	ended   bool        // the socket has no more input
 	isFull  atomic.Bool // the socket is not read until the queue has freed its memory
 	written int64       // the position of the output at the start
 
 	loading bool
-	loaded  []byte // the first bytes of the queue, once the request budget has admitted them
+	loaded  []byte // bytes from the queue that the request budget has admitted
 }
 
-// IsDue implements spool.Owner.
+// IsDue spares the input of a client that is ahead of a busy router.
 func (in *spooledInput) IsDue(waited time.Duration) bool {
-	return in.isFull.Load() || waited >= spool.Delay
+	return in.isFull.Load() || waited >= spool.Delay && !in.conn.socket.HasUnreadData()
 }
 
 // isStuck reports whether the disk does not take the input that it must.
@@ -34,9 +35,10 @@ func (in *spooledInput) isStuck() bool {
 	return in.isFull.Load() && (in.queue.Usage().Refused || in.conn.server.spool.IsFrozen())
 }
 
-// awaitsClient reports whether the session's current command or transaction is still arriving.
+// awaitsClient reports whether the session's current command or transaction is still arriving, and not too long to run.
 func (in *spooledInput) awaitsClient() bool {
-	return in.framer.CountRest() == 0 && (in.framer.ExpectsMore() || in.queue.Len() == 0) && !in.ended
+	isIncomplete := in.framer.CountRest() == 0 && (in.framer.ExpectsMore() || in.bytes == 0)
+	return isIncomplete && !in.ended && in.bytes <= in.conn.server.cfg.Limits.MaxCommand
 }
 
 func (c *Conn) openSpoolLocked() {
@@ -85,9 +87,23 @@ func (c *Conn) maySpoolLocked() bool {
 	return c.mu.session.IsAuthenticated()
 }
 
+// spoolLocked adds input, and reports whether the session has taken some. A command that the input completes runs in
+// the same turn, because the turns of a busy loop are far apart.
+func (c *Conn) spoolLocked(t *netpoll.Batch, b []byte, m move) bool {
+	in := c.mu.spooled
+	in.framer.Scan(b)
+	in.queue.Append(b)
+	in.bytes += len(b)
+	if m != moveFeed || in.awaitsClient() {
+		return false
+	}
+	c.planFeedLocked()
+	return c.unspoolLocked(t)
+}
+
 // endInputLocked ends the session's input, behind any that is spooled.
 func (c *Conn) endInputLocked() {
-	if in := c.mu.spooled; in != nil && in.queue.Len() > 0 {
+	if in := c.mu.spooled; in != nil && in.bytes > 0 {
 		in.ended = true
 		c.mu.session.HangUp()
 		return
@@ -104,11 +120,12 @@ func (c *Conn) describeInputLocked() nextInput {
 	case in == nil:
 		next.spools = s.IsAuthenticated()
 	case in.awaitsClient():
-		next.spools = !in.isStuck()
+		next.isStuck = in.isStuck()
+		next.spools = !next.isStuck
 	case in.framer.CountRest() > 0:
 		next.arrived = in.framer.CountRest()
-	case s.StaysSmallTransaction(in.queue.Len()): // its client may await QUEUED
-		next.arrived = int64(in.queue.Len())
+	case s.StaysSmallTransaction(in.bytes): // its client may await QUEUED
+		next.arrived = int64(in.bytes)
 	}
 	return next
 }
@@ -120,9 +137,12 @@ func (c *Conn) planFeedLocked() move {
 	if in != nil && in.loaded != nil {
 		return moveUnspool
 	}
+	if in != nil && in.loading {
+		return moveWait
+	}
 	exempt := c.mu.requestCharge.bytes == 0
 	admitted := exempt || c.server.requests.mayRead(&c.account, next)
-	isSpooled := in != nil && in.queue.Len() > 0
+	isSpooled := in != nil && in.bytes > 0
 	switch {
 	case admitted && !isSpooled:
 		c.closeSpoolLocked()
@@ -137,21 +157,56 @@ func (c *Conn) planFeedLocked() move {
 	return moveWait
 }
 
+// A session gets as much spooled input at a time as from its socket, or during its turn more of one argument.
+const usualLoadBytes, maxLoadBytes = 64 << 10, 1 << 20
+
 // loadLocked makes the first spooled bytes ready for the session. Another goroutine reads those on disk.
 func (c *Conn) loadLocked(in *spooledInput) move {
-	in.loaded = in.queue.Peek()
-	if in.loaded != nil {
-		return moveUnspool
+	n := usualLoadBytes
+	if c.server.requests.hasTurn(&c.account) {
+		n = max(n, min(c.mu.session.CountMissingBytes(), maxLoadBytes))
 	}
-	if !in.loading {
+	b := in.takeFromMemory(make([]byte, 0, min(n, in.bytes)))
+	if len(b) < cap(b) {
 		in.loading = true
-		go c.loadFromDisk(in)
+		go c.loadFromDisk(in, b)
+		return moveWait
 	}
-	return moveWait
+	in.loaded = b
+	return moveUnspool
 }
 
-func (c *Conn) loadFromDisk(in *spooledInput) {
-	b, err := in.queue.Load(new([spool.BlockBytes]byte))
+// take moves the queue's first bytes to the spare capacity of b.
+func (in *spooledInput) take(b, first []byte) []byte {
+	n := min(len(first), cap(b)-len(b))
+	in.queue.Discard(n)
+	return append(b, first[:n]...)
+}
+
+// takeFromMemory fills b up to the first byte that is on disk.
+func (in *spooledInput) takeFromMemory(b []byte) []byte {
+	for first := in.queue.Peek(); first != nil && len(b) < cap(b); first = in.queue.Peek() {
+		b = in.take(b, first)
+	}
+	return b
+}
+
+// takeFromDisk fills the rest of b, after takeFromMemory.
+func (in *spooledInput) takeFromDisk(b []byte) ([]byte, error) {
+	buffer := spool.NewBuffer()
+	defer buffer.Release()
+	for len(b) < cap(b) {
+		first, err := in.queue.Load(buffer)
+		if err != nil {
+			return nil, err
+		}
+		b = in.takeFromMemory(in.take(b, first))
+	}
+	return b, nil
+}
+
+func (c *Conn) loadFromDisk(in *spooledInput, b []byte) {
+	b, err := in.takeFromDisk(b)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	in.loading, in.loaded = false, b
@@ -169,9 +224,9 @@ func (c *Conn) unspoolLocked(t *netpoll.Batch) bool {
 	}
 	c.feedLocked(t, in.loaded)
 	in.framer.Take(len(in.loaded))
-	in.queue.Discard(len(in.loaded))
+	in.bytes -= len(in.loaded)
 	in.loaded = nil
-	if in.queue.Len() == 0 {
+	if in.bytes == 0 {
 		c.closeSpoolLocked()
 	}
 	return true

@@ -37,6 +37,7 @@ type requestBudget struct {
 type requestAccount struct {
 	wake  func() // makes the connection ask again; it must not block
 	usage requestUsage
+	input nextInput // for which it has last asked
 
 	waits, awaitsOverdraft bool // it is in waiting; it is in next
 
@@ -57,6 +58,7 @@ type nextInput struct {
 	awaitsReplies bool  // to earlier commands
 	arrived       int64 // bytes in the spool that complete its command or transaction; 0 if they don't
 	spools        bool  // the spool can take the rest
+	isStuck       bool  // it should, but is full or frozen
 }
 
 // accountQueue is a FIFO queue.
@@ -90,14 +92,23 @@ func (b *requestBudget) charge(a *requestAccount, now requestUsage) {
 		b.stopWaitingLocked(a)
 	}
 	answered := now.commands != a.turnCommand && !now.busy // the rest is the start of its next command
-	hasTurn := b.mu.overdraft == a || a.granted > 0
-	if hasTurn && (answered || now.bytes <= before.bytes/4) {
+	if b.hasTurnLocked(a) && (answered || now.bytes <= before.bytes/4) {
 		b.endTurnLocked(a)
 	}
 	exhausted := !b.hasRoomLocked(0) && b.mu.overdraft != nil
 	if now.bytes < before.bytes && !exhausted {
 		b.wakeWaitingLocked()
 	}
+}
+
+func (b *requestBudget) hasTurnLocked(a *requestAccount) bool {
+	return b.mu.overdraft == a || a.granted > 0
+}
+
+func (b *requestBudget) hasTurn(a *requestAccount) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.hasTurnLocked(a)
 }
 
 // yield ends a connection's turn, or its wait for one.
@@ -114,6 +125,7 @@ func (b *requestBudget) mayRead(a *requestAccount, next nextInput) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !next.awaitsReplies {
+		a.input = next
 		b.updateGrantLocked(a, next.arrived)
 	}
 	switch {
@@ -150,11 +162,13 @@ const maxGrantFactor = 3
 // as much free as it takes, up to an eighth, so a short command need not wait for long ones.
 func (b *requestBudget) updateGrantLocked(a *requestAccount, arrived int64) {
 	claim, limit := a.usage.bytes+arrived, b.mu.limit/2
-	hasTurn := a.granted > 0 || b.mu.overdraft == a
+	fits := b.mu.granted+claim+min(claim, limit/8) <= limit
+	isOverdraftSlow := b.mu.overdraft != nil && b.mu.overdraft.input.arrived == 0
+	fitsAlone := b.mu.granted == 0 && claim <= b.configured/2 && isOverdraftSlow // although other budgets lower the limit
 	switch {
 	case arrived == 0:
 		b.returnGrantLocked(a)
-	case !hasTurn && b.mu.granted+claim+min(claim, limit/8) <= limit:
+	case !b.hasTurnLocked(a) && (fits || fitsAlone):
 		a.granted, a.turnCommand = claim, a.usage.commands
 		b.mu.granted += claim
 	}
@@ -222,14 +236,15 @@ func (b *requestBudget) wakeWaitingLocked() {
 	b.mu.waiting = nil
 }
 
-// findObstacle returns the holder of the overdraft if another connection waits for it, and otherwise nil.
-func (b *requestBudget) findObstacle() *requestAccount {
+// findObstacle returns the holder of the overdraft if another connection waits for it, and otherwise nil. isUrgent
+// means that one waits only because the spool does not work.
+func (b *requestBudget) findObstacle() (holder *requestAccount, isUrgent bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if len(b.mu.next) == 0 {
-		return nil
+		return nil, false
 	}
-	return b.mu.overdraft
+	return b.mu.overdraft, slices.ContainsFunc(b.mu.next, func(a *requestAccount) bool { return a.input.isStuck })
 }
 
 // underHalf reports whether less than half of the budget would be used with that many more bytes.

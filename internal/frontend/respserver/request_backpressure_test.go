@@ -22,7 +22,10 @@ func openAccount(b *requestBudget, bytes int64) *testAccount {
 	return a
 }
 
-func (b *requestBudget) underPressure() bool { return b.findObstacle() != nil }
+func (b *requestBudget) underPressure() bool {
+	_, isUrgent := b.findObstacle()
+	return isUrgent
+}
 
 func TestRequestBackpressureStopsLargeSenders(t *testing.T) {
 	var b requestBudget

@@ -56,10 +56,11 @@ func TestPausedUploadsDelayNoCommand(t *testing.T) {
 			k.want("+QUEUED")
 			k.expect("EXEC", "*1", "+OK")
 			require.Equal(t, s.ConnCount()-countAborted(s), 21)
+			k.conn.Close()
 			checkStalls(s, &now, 60)
 			require.Eventually(t, "the stall timeout", func() bool {
 				checkStalls(s, &now, 1)
-				return s.ConnCount() == 1 && s.Stats().SpoolBytes == 0
+				return s.ConnCount() == 0 && s.Stats().SpoolBytes == 0
 			})
 		})
 	}
@@ -145,4 +146,29 @@ func TestPipelineBeyondTheSpoolEndsEarly(t *testing.T) {
 		return len(events) > 0
 	})
 	wantClosed(t, events, reasonSpoolFull)
+}
+
+// While the spool works, a client may pause in a large transaction although another one waits for its memory.
+func TestPauseInTransactionLastsAMinute(t *testing.T) {
+	s, _, events := startSpoolingPort(t, spooldisk.New(1<<30))
+	openAccount(&s.requests, 8<<20)
+	paused, waiter, light, now := dial(t, s), dial(t, s), dial(t, s), monoMillis()
+	paused.send("MULTI\r\n" + encodeSet(1<<20))
+	paused.want("+OK", "+QUEUED")
+	waiter.send("MULTI\r\n" + encodeSet(1<<20))
+	require.Eventually(t, "the wait", func() bool {
+		holder, _ := s.requests.findObstacle()
+		return holder != nil
+	})
+	s.ShareMemory(-1 << 30)
+	light.send(encodeSet(2 << 20))
+	light.want("+OK")
+	checkStalls(s, &now, 55)
+	require.Equal(t, s.ConnCount()-countAborted(s), 3)
+	require.Eventually(t, "the stall timeout", func() bool {
+		checkStalls(s, &now, 1)
+		return len(events) > 0
+	})
+	wantClosed(t, events, reasonStalled+reasonPressure)
+	waiter.want("+OK", "+QUEUED")
 }

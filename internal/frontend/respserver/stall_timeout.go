@@ -10,17 +10,13 @@ import (
 // Config.StallTimeoutUnderPressure (a second) if another client waits for memory that the spool can't
 // free. So a stalled client never delays others for long.
 
-// deadlockMillis is how long a client may read nothing while the spool refuses the rest of its pipeline.
-const deadlockMillis = 3000
-
-// maxKernelGrowth is the output that a full socket may still take although its client reads nothing.
-const maxKernelGrowth = 8 << 20
-
 // progress tracks a client's progress. Server.stalls guards it.
 type progress struct {
 	goal       int64 // total bytes transferred that count as progress; 0 = none is required
 	queuedGoal int64 // memory of the open transaction that also counts; it far exceeds the bytes sent
 	since      int64 // time of the last progress, in milliseconds since monoOrigin
+
+	moved, movedAt int64 // total bytes transferred, and the time of their last change; 0 = no progress is required
 }
 
 // progressDivisor sets the fraction of its buffered bytes that a client must transfer to make progress.
@@ -35,7 +31,6 @@ type stall struct {
 	// inTransaction means that the client only holds a large open transaction, which matters only under
 	// pressure.
 	inTransaction bool
-	deadlocked    bool // the client must send more than the spool takes before it reads
 }
 
 // closeStalled disconnects the clients that have been stalled for too long. now is in milliseconds since
@@ -45,20 +40,20 @@ func (s *Server) closeStalled(now int64) {
 	defer s.stalls.Unlock()
 	late := now-s.stalls.lastCheck > s.cfg.reapInterval.Milliseconds()*3/2
 	s.stalls.lastCheck = now
-	obstacle, lacksReplies := s.requests.findObstacle(), false
+	obstacle, isUrgent := s.requests.findObstacle()
+	lacksReplies := false
 	holders := map[*Conn]string{} // the stalled clients that hold replies, with their reasons
 	for _, c := range s.listMemoryHolders() {
 		if late { // the router itself was paused, so no client could make progress
-			c.progress.since = now
+			c.progress.since, c.progress.movedAt = now, now
 		}
 		st := c.measureStall(now)
 		waits := c.checkReplyWait()
+		timedOut := st.millis >= s.cfg.StallTimeout.Milliseconds()
 		switch stalled := st.millis >= s.cfg.StallTimeoutUnderPressure.Milliseconds(); {
-		case st.millis >= s.cfg.StallTimeout.Milliseconds() && !st.inTransaction:
+		case timedOut && !st.inTransaction:
 			c.close(st.reason)
-		case st.deadlocked && st.millis >= deadlockMillis:
-			c.close(st.reason)
-		case stalled && obstacle == &c.account:
+		case obstacle == &c.account && (timedOut || stalled && isUrgent):
 			c.close(st.reason + reasonPressure)
 		case stalled && st.replies > 0:
 			if c.keepsReplyMemory() {
@@ -68,6 +63,7 @@ func (s *Server) closeStalled(now int64) {
 			lacksReplies = true
 		}
 	}
+	s.closeDeadlocked(now)
 	if lacksReplies {
 		for c, reason := range holders {
 			c.close(reason + reasonPressure)
@@ -102,39 +98,35 @@ func (c *Conn) measureStall(now int64) (st stall) {
 	if st.replies = c.unreadRepliesLocked(); st.replies <= exemptBytes {
 		st.replies = 0
 	}
-	c.nameStallLocked(&st, unread)
+	switch {
+	case unread == 0:
+		st.reason = reasonStalled
+	case c.exceedsSpoolLocked():
+		st.reason = reasonSpoolFull
+	default:
+		st.reason = reasonNotReading
+	}
 	c.mu.Unlock()
 	if unread == 0 && !unsent && !st.inTransaction {
 		c.progress = progress{since: now}
 		return st
 	}
 	moved := c.received.Load() + c.out.Written() - int64(c.socket.UnackedBytes())
+	if moved != c.progress.moved {
+		c.progress.moved, c.progress.movedAt = moved, now
+	}
 	if c.progress.goal == 0 || moved >= c.progress.goal || queued >= c.progress.queuedGoal {
-		more := 1 + (int64(unread)+st.requests)/progressDivisor
-		c.progress = progress{goal: moved + more, queuedGoal: queued + more, since: now}
+		inMemory := max(0, unread-c.out.Backlog().Disk)
+		more := 1 + (int64(inMemory)+st.requests)/progressDivisor
+		c.progress.goal, c.progress.queuedGoal, c.progress.since = moved+more, queued+more, now
 	}
 	st.millis = now - max(c.progress.since, c.resumed.Load())
 	return st
 }
 
-// nameStallLocked sets the reason of a client's stall. A client that has read during its pipeline may only be pausing, and
-// so may one that has found the spool full from the start.
-func (c *Conn) nameStallLocked(st *stall, unread int) {
-	switch in := c.mu.spooled; {
-	case unread == 0:
-		st.reason = reasonStalled
-	case in != nil && in.isStuck() && c.socket.HasUnreadData():
-		st.reason = reasonSpoolFull
-		usesSpool := in.queue.Usage().Disk > 0 || c.out.Backlog().Disk > 0
-		st.deadlocked = usesSpool && c.out.Written()-in.written <= maxKernelGrowth
-	default:
-		st.reason = reasonNotReading
-	}
-}
-
 func (c *Conn) hasPartialCommandLocked() bool {
 	s, in := c.mu.session, c.mu.spooled
-	return s.HasPartialCommand() || in != nil && in.queue.Len() > 0 && !s.Full()
+	return s.HasPartialCommand() || in != nil && in.bytes > 0 && !s.Full()
 }
 
 // awaitsSpoolLocked reports whether the disk keeps the client from reading, or from sending the rest of its pipeline.

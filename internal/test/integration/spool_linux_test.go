@@ -22,7 +22,7 @@ func TestSpoolKeepsJobsOfPausedWorkers(t *testing.T) {
 		routers   int
 		redeliver bool
 	}
-	for _, pause := range selectLayouts(4*time.Second, 15*time.Second) { //lint:duration the workers' pause
+	for _, pause := range selectLayouts(4*time.Second, 30*time.Second) { //lint:duration the workers' pause
 		for _, l := range append(selectLayouts(layout{0, true}, layout{0, false}), selectLayouts(layout{3, false}, layout{3, true})...) {
 			t.Run(fmt.Sprintf("%s,redeliver=%t,%v", layoutNames[l.routers], l.redeliver, pause), func(t *testing.T) {
 				t.Parallel()
@@ -54,7 +54,7 @@ func (r spoolRig) checkPausedWorkers(pause time.Duration) {
 	}
 	r.awaitLastPop(queues)
 	<-time.After(pause)
-	r.Logf("the spool has %.0f bytes", r.metric(spoolGauge))
+	r.awaitSpooled()
 	var reading sync.WaitGroup
 	for i, c := range workers {
 		reading.Go(func() {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"runtime"
-	"sync"
 	"sync/atomic"
 
 	"github.com/distributedstorage/ds/internal/transport/spool"
@@ -19,9 +18,8 @@ type backlog struct {
 	awaitsPeer atomic.Bool
 	awaitsDisk atomic.Bool
 	unbegun    atomic.Int64 // bytes in the queue that are in no write
+	begun      int          // the others, which TLS may send before it reports them; only the writer accesses it
 }
-
-var blockBuffers = sync.Pool{New: func() any { return new([spool.BlockBytes]byte) }}
 
 // EnableSpool makes the output that the socket does not take at once wait in q, which the outbox then owns. Call it
 // before the first Append. It can't be combined with large frames.
@@ -98,8 +96,8 @@ func (o *Outbox) writeBacklogHead() error {
 func (o *Outbox) tryBacklogHead() (refused []byte, err error) {
 	b := o.backlog.queue.Peek()
 	if b == nil {
-		buffer := blockBuffers.Get().(*[spool.BlockBytes]byte)
-		defer blockBuffers.Put(buffer)
+		buffer := spool.NewBuffer()
+		defer buffer.Release()
 		o.backlog.awaitsDisk.Store(true)
 		b, err = o.backlog.queue.Load(buffer)
 		o.backlog.awaitsDisk.Store(false)
@@ -123,9 +121,10 @@ func (o *Outbox) tryBacklogHead() (refused []byte, err error) {
 
 // sendFromBacklog passes b, which starts the backlog, to one of the connection's methods.
 func (o *Outbox) sendFromBacklog(b []byte, write func([]byte) (int, error)) (int, error) {
-	o.backlog.unbegun.Add(-int64(len(b)))
+	fresh := max(0, len(b)-o.backlog.begun)
+	o.backlog.unbegun.Add(-int64(fresh))
 	n, err := write(b)
-	o.backlog.unbegun.Add(int64(len(b) - n))
+	o.backlog.begun += fresh - n
 	o.recordWritten(n)
 	o.backlog.queue.Discard(n)
 	return n, err

@@ -152,7 +152,7 @@ func (f *blockFile) shrink() {
 	}
 	isUrgent := f.isInTheWay()
 	defer f.watchDisk()()
-	for began := time.Now(); isUrgent || time.Since(began) < Tick/2; {
+	for began := time.Now(); ; {
 		f.mu.Lock()
 		file, released, used := f.mu.file, f.mu.released, f.usedLocked()
 		f.mu.Unlock()
@@ -160,7 +160,11 @@ func (f *blockFile) shrink() {
 			f.remove()
 			return
 		}
-		if len(released) == 0 || !isUrgent && time.Since(released[0].since) < patience {
+		if len(released) == 0 {
+			return
+		}
+		isDue := time.Since(released[0].since) >= patience && time.Since(began) < Tick/2
+		if !isUrgent && !isDue {
 			return
 		}
 		err := file.PunchHole(released[0].offset, f.blockBytes)

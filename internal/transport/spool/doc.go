@@ -7,6 +7,6 @@
 // All queues share one file, which is unlinked and never synced. Its blocks have checksums, because the kernel reports
 // a failed writeback only to a sync.
 //
-// The file takes at most 1 GiB or a quarter of the space that data leaves free. If data then needs that space too, the
-// longest queue is evicted.
+// The file takes at most 1 GiB or a quarter of the space that data leaves free. If data then needs that space too,
+// queues are evicted, long and idle ones first.
 package spool

@@ -38,7 +38,8 @@ type Queue struct {
 		sync.Mutex
 		head, tail      int64 // positions
 		movable, pinned chunkList
-		blocks          []block // in the order of their positions
+		blocks          []block   // in the order of their positions
+		readAt          time.Time // or when the queue was listed
 		refused         bool
 		listed          bool // in the Spool
 		closed          bool
@@ -89,7 +90,7 @@ func (q *Queue) add(c chunk, to *chunkList) {
 	q.mu.tail = c.end()
 	q.length.Store(q.mu.tail - q.mu.head)
 	if !q.mu.listed {
-		q.mu.listed = true
+		q.mu.listed, q.mu.readAt = true, c.added
 		q.spool.enlist(q)
 	}
 	if len(q.mu.blocks) > 0 && !q.mu.refused {
@@ -135,9 +136,20 @@ func (q *Queue) Peek() []byte {
 	return nil
 }
 
+// Buffer holds the result of Load.
+type Buffer [BlockBytes]byte
+
+var buffers = sync.Pool{New: func() any { return new(Buffer) }}
+
+// NewBuffer returns a pooled Buffer.
+func NewBuffer() *Buffer { return buffers.Get().(*Buffer) }
+
+// Release returns b to the pool.
+func (b *Buffer) Release() { buffers.Put(b) }
+
 // Load reads some of the first bytes from the disk into buffer, and returns them. Call it if Peek has returned nil for
 // a queue that was not empty. It is the only method that may block.
-func (q *Queue) Load(buffer *[BlockBytes]byte) ([]byte, error) {
+func (q *Queue) Load(buffer *Buffer) ([]byte, error) {
 	q.mu.Lock()
 	if q.mu.closed {
 		q.mu.Unlock()
@@ -165,6 +177,7 @@ func (q *Queue) Load(buffer *[BlockBytes]byte) ([]byte, error) {
 func (q *Queue) Discard(n int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	q.mu.readAt = time.Now()
 	q.advanceLocked(min(q.mu.head+int64(n), q.mu.tail))
 }
 

@@ -97,17 +97,24 @@ func (q *Queue) leaveIfEmpty() bool {
 	return !q.mu.listed
 }
 
-// yieldSpace frees the blocks that were read, and evicts the longest queue if data needs more.
+// yieldSpace frees the blocks that were read, and evicts a queue if data needs more.
 func (s *Spool) yieldSpace(queues []*Queue) {
 	s.file.shrink()
-	if !s.file.isInTheWay() {
+	if len(queues) == 0 || !s.file.isInTheWay() {
 		return
 	}
-	longest := slices.MaxFunc(queues, func(a, b *Queue) int { return cmp.Compare(a.Usage().Disk, b.Usage().Disk) })
-	if longest.Usage().Disk > 0 {
-		longest.owner.OnEvicted()
-		longest.Close()
+	victim := slices.MaxFunc(queues, func(a, b *Queue) int { return cmp.Compare(a.rankForEviction(), b.rankForEviction()) })
+	if victim.rankForEviction() > 0 {
+		victim.owner.OnEvicted()
+		victim.Close()
 	}
+}
+
+// rankForEviction is highest for a long queue that has not been read for long, and 0 for one without blocks.
+func (q *Queue) rankForEviction() float64 {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return float64(len(q.mu.blocks)) * (patience + time.Since(q.mu.readAt)).Seconds()
 }
 
 // giveTurn moves some of a queue's bytes, if they are due.

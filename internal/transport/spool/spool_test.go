@@ -24,7 +24,7 @@ type client struct {
 	want           []byte
 	idles, evicted atomic.Bool
 	lent           atomic.Int64 // buffers that the queue has not released
-	buffer         [spool.BlockBytes]byte
+	buffer         spool.Buffer
 }
 
 func newClient(s *spool.Spool) *client {
@@ -185,6 +185,16 @@ func TestSpoolYieldsToData(t *testing.T) {
 		require.Equal(t, disk.Borrowed.Load(), 10*blockBytes)
 		require.Equal(t, c[1].evicted.Load(), true)
 		c[0].read(t, 10*blockBytes)
+	})
+}
+
+func TestIdleQueueIsEvictedFirst(t *testing.T) {
+	withQueues(t, []int{30, 40}, func(t *testing.T, disk *spooldisk.Disk, c []*client) {
+		c[1].read(t, 1)
+		disk.Room.Store(100 * blockBytes)
+		settle()
+		require.Equal(t, c[0].evicted.Load(), true)
+		require.Equal(t, c[1].evicted.Load(), false)
 	})
 }
 

@@ -103,6 +103,8 @@ func (t *table) addSweepColumn(party string, sweep []Waits) {
 		cell := fmt.Sprintf("%.1f / %.0f (%d)", w.Typical/1000, w.Longest/1000, w.Requests)
 		if isCliff(sweep, i) {
 			cell += ", CLIFF"
+		} else if i > 0 && sweep[i-1].Requests < minSweepRequests {
+			cell += ", not judged"
 		}
 		(*t)[i+1] = append((*t)[i+1], cell)
 	}

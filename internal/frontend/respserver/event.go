@@ -17,7 +17,7 @@ const (
 	EventFlush                        // User has sent Command, which is FLUSHDB or FLUSHALL
 	EventNoDump                       // a client has sent BGSAVE or SAVE, and Config.Save is nil
 	EventPeersHidden                  // redelivery is on, and the kernel does not tell whether clients answer; sent once
-	EventSpoolFailed                  // the disk of the spool has returned the error in Reason
+	EventSpoolFailed                  // the spool is full, or its disk has failed; Reason has the error
 )
 
 // Event describes a change or incident on a client connection, for logs and metrics.

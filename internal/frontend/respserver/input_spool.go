@@ -41,6 +41,11 @@ func (in *spooledInput) awaitsClient() bool {
 	return isIncomplete && !in.ended && in.bytes <= in.conn.server.cfg.Limits.MaxCommand
 }
 
+// hasSpooledCommandsLocked reports whether spooled input waits for the router.
+func (c *Conn) hasSpooledCommandsLocked() bool {
+	return c.mu.spooled != nil && !c.mu.spooled.awaitsClient()
+}
+
 func (c *Conn) openSpoolLocked() {
 	if c.mu.spooled == nil {
 		in := &spooledInput{spoolUser: spoolUser{c}, framer: c.mu.session.NewFramer(), written: c.out.Written()}

@@ -143,9 +143,14 @@ func TestPipelineBeyondTheSpoolEndsEarly(t *testing.T) {
 	require.Eventually(t, "the disconnection", func() bool { // no check sees a stall of a minute
 		s.closeStalled(monoMillis())
 		s.closeStalled(monoMillis() + deadlockMillis)
-		return len(events) > 0
+		return s.Stats().Opened == 1 && s.ConnCount() == 0
 	})
-	wantClosed(t, events, reasonSpoolFull)
+	e := <-events
+	require.Equal(t, e.Kind, EventSpoolFailed)
+	for e.Kind == EventSpoolFailed {
+		e = <-events
+	}
+	require.Equal(t, e.Reason, reasonSpoolFull)
 }
 
 // While the spool works, a client may pause in a large transaction although another one waits for its memory.

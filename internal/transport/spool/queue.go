@@ -57,6 +57,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 var (
 	errClosed  = errors.New("the spool has dropped the bytes")
+	errFull    = errors.New("the spool has reached its limit of 1 GiB or a quarter of the free disk space")
 	errCorrupt = errors.New("a block of the spool has a wrong checksum")
 )
 

@@ -25,6 +25,7 @@ type Spool struct {
 	file       blockFile
 	onError    func(error)
 	wake       chan struct{}
+	fullAt     time.Time // of the latest errFull
 	mu         struct {
 		sync.Mutex
 		joining []*Queue
@@ -32,7 +33,8 @@ type Spool struct {
 	}
 }
 
-// New returns a spool on a disk. With a nil disk, the spool is always full. onError receives the disk's failures.
+// New returns a spool on a disk. With a nil disk, the spool is always full. onError receives the disk's failures,
+// and once a minute that it lacks space.
 func New(disk Disk, blockBytes int, onError func(error)) *Spool {
 	return &Spool{
 		blockBytes: blockBytes, onError: onError, wake: make(chan struct{}, 1),
@@ -175,6 +177,7 @@ func (s *Spool) store(m *move) (stored bool) {
 	if m.needsBlock() {
 		offset, allocated := s.file.allocate(m.owned)
 		if !allocated {
+			s.reportFull()
 			return false
 		}
 		m.target.offset = offset
@@ -189,6 +192,13 @@ func (s *Spool) store(m *move) (stored bool) {
 	}
 	m.target.checksum = crc32.Update(m.target.checksum, castagnoli, m.bytes)
 	return true
+}
+
+func (s *Spool) reportFull() {
+	if s.file.disk != nil && time.Since(s.fullAt) >= time.Minute {
+		s.fullAt = time.Now()
+		s.onError(errFull)
+	}
 }
 
 // commitMove frees the memory of bytes that are on disk. The reader may have passed them during the write.

@@ -145,7 +145,7 @@ func (k *fakeKernel) Adopt(conn net.Conn) (int, error) {
 func isWriterGoroutine() bool {
 	var callers [16]uintptr
 	return slices.ContainsFunc(callers[:runtime.Callers(0, callers[:])], func(pc uintptr) bool {
-		return strings.HasSuffix(runtime.FuncForPC(pc-1).Name(), "(*Outbox).sendFromBacklog")
+		return strings.HasSuffix(runtime.FuncForPC(pc-1).Name(), "(*Outbox).drain")
 	})
 }
 

@@ -34,7 +34,7 @@ func (o *Outbox) AwaitsPeer() bool { return o.backlog.awaitsPeer.Load() }
 // AwaitsDisk reports whether the backlog waits for a read of the spool.
 func (o *Outbox) AwaitsDisk() bool { return o.backlog.awaitsDisk.Load() }
 
-// writeBacklog is write for an outbox with a spool. It also writes what is flushed in the meantime.
+// writeBacklog continues a write that the socket has refused. It also writes what is flushed in the meantime.
 func (o *Outbox) writeBacklog(buf []byte, from int) error {
 	o.mu.Lock()
 	o.mu.backlogged = true
@@ -114,7 +114,7 @@ func (o *Outbox) tryBacklogHead() (refused []byte, err error) {
 			break
 		}
 		b = b[n:]
-		runtime.Gosched() // as in writeBytes
+		runtime.Gosched() // as in write
 	}
 	return bytes.Clone(b[:min(len(b), drainChunk)]), nil
 }

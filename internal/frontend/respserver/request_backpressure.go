@@ -16,7 +16,7 @@ const exemptBytes = 16 << 10
 // pipeline could take any amount of memory. The rest of the command first arrives in the spool (input_spool.go), so
 // that no turn waits for a client. There are two kinds of turns:
 //
-//   - Commands that have arrived get grants, which add up to half of the limit.
+//   - Commands that have arrived get grants, which add up to half of the configured limit.
 //   - One connection at a time has the overdraft, in the order of arrival. It serves a command of any size, and also
 //     input that can't arrive first: while the spool is full, or from a client that awaits each QUEUED.
 type requestBudget struct {
@@ -159,16 +159,15 @@ func (b *requestBudget) mayRead(a *requestAccount, next nextInput) bool {
 const maxGrantFactor = 3
 
 // updateGrantLocked gives a grant to a connection whose command has arrived, and takes it from any other. A grant leaves
-// as much free as it takes, up to an eighth, so a short command need not wait for long ones.
+// as much free as it takes, up to an eighth, so a short command need not wait for long ones. The limit of the grants is fixed,
+// because a lower one would take that headroom first.
 func (b *requestBudget) updateGrantLocked(a *requestAccount, arrived int64) {
-	claim, limit := a.usage.bytes+arrived, b.mu.limit/2
+	claim, limit := a.usage.bytes+arrived, b.configured/2
 	fits := b.mu.granted+claim+min(claim, limit/8) <= limit
-	isOverdraftSlow := b.mu.overdraft != nil && b.mu.overdraft.input.arrived == 0
-	fitsAlone := b.mu.granted == 0 && claim <= b.configured/2 && isOverdraftSlow // although other budgets lower the limit
 	switch {
 	case arrived == 0:
 		b.returnGrantLocked(a)
-	case !b.hasTurnLocked(a) && (fits || fitsAlone):
+	case !b.hasTurnLocked(a) && fits:
 		a.granted, a.turnCommand = claim, a.usage.commands
 		b.mu.granted += claim
 	}

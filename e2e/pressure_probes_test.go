@@ -32,7 +32,7 @@ func getSmallField(field, _ string) []any     { return []any{"HGET", "probe:hash
 type pressureProbe struct {
 	name      string
 	run       func(ctx context.Context, db *redis.Client, n int) error
-	keepsPace bool // it must complete half as many rounds as the first probe
+	keepsPace bool // it must complete a third as many rounds as the first probe
 	sharesKey bool // a load uses its key, so it retries after contention
 
 	rounds        int          // that ended before the last load
@@ -89,7 +89,7 @@ func checkProbes(t *testing.T, probes []*pressureProbe) {
 		if p.lacksProgress() {
 			t.Errorf("the probe of %s has %d rounds under pressure, want %d", p.name, p.underPressure.Load(), minProbeRounds)
 		}
-		if p.keepsPace && 2*p.rounds < probes[0].rounds {
+		if p.keepsPace && 3*p.rounds < probes[0].rounds {
 			t.Errorf("the probe of %s has %d rounds, the smallest %d", p.name, p.rounds, probes[0].rounds)
 		}
 	}

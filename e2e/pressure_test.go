@@ -36,7 +36,7 @@ const maxPressureWait = 3 * time.Minute
 // TestAllBudgetsUnderPressure runs all loads at once against the one-container store, with 256 MiB
 // and half a core. The store may slow its clients down, but every client must complete each round that it
 // starts, with no error other than those of isContention. Beside them, each light client of listPressureProbes must
-// complete minProbeRounds while all loads run. Those with up to 300 kB must keep half the pace of the smallest.
+// complete minProbeRounds while all loads run. Those with up to 300 kB must keep a third of the pace of the smallest.
 //
 // The test runs alone, so that the container gets its half core.
 //

@@ -29,7 +29,8 @@
 //	               a shared pub/sub message           its subscribers; it stays in memory
 //
 // Once the request budget is full, the rest of an arriving command or an open transaction goes to the spool. When it
-// is complete, it gets a grant or the single overdraft, and so waits for no other client.
+// is complete, it gets a grant or the single overdraft, and so waits for no other client. Only a large
+// transaction whose client stops between two commands keeps the overdraft meanwhile.
 //
 // The remaining budgets have no queue for memory:
 //

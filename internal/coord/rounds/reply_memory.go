@@ -32,7 +32,8 @@ func (c *Work) reserveForRun(o *Op, bytes int) bool {
 // reservation grows with each wait, so the waits end.
 //
 // A round that needs much only because it has many commands runs fewer of them instead, so that its claim is
-// small. A pipeline of short commands would otherwise wait for slow clients while the spool is full.
+// small. A pipeline of short commands would otherwise wait for slow clients while the spool is full: of 250
+// HGETs, only one would be answered.
 func (c *Rounds) awaitRunMemory(o *Op, bytes int) {
 	o.pages.release()
 	if small := c.Work.Memory.Limit / memory.SmallClaimShare / collectionCopies; o.maxCommands > 1 && int64(bytes) > small {

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing/synctest"
-	"time"
 
+	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/spooldisk"
 	"github.com/distributedstorage/ds/internal/transport/spool"
 )
@@ -50,11 +50,10 @@ func (m *model) drawDisk(blockBytes int) spool.Disk {
 
 // passTime runs when no event is possible, and reports whether the spool has caused one.
 func (m *model) passTime() bool {
-	time.Sleep(spool.Delay + spool.Tick)
-	synctest.Wait()
+	require.AdvanceClock(spool.Delay + spool.Tick)
 	if m.disk == diskFrozen && m.reapedAt != m.countProgress() {
 		m.reapedAt = m.countProgress()
-		time.Sleep(defaultReapInterval)
+		require.AdvanceClock(defaultReapInterval)
 		m.server.reapIdle(m.server.unixSeconds())
 		synctest.Wait()
 	}

@@ -72,8 +72,7 @@ func (c *client) read(t *testing.T, n int) {
 
 // settle outlasts all delays of the spool.
 func settle() {
-	time.Sleep(200 * spool.Tick)
-	synctest.Wait()
+	require.AdvanceClock(200 * spool.Tick)
 }
 
 // Whatever the disk does, queues return their bytes in order, and release each buffer once. Each write waits for a
@@ -109,7 +108,7 @@ func runModel(t *testing.T, seed uint64) {
 			require.Equal(t, c.lent.Load(), 0)
 			clients[i] = newClient(s)
 		case kind < 55:
-			time.Sleep(spool.Tick << r.IntN(5))
+			require.AdvanceClock(spool.Tick << r.IntN(5))
 		default:
 			var result error
 			if kind == 99 {
@@ -181,7 +180,7 @@ func TestSpoolYieldsToData(t *testing.T) {
 			require.Equal(t, disk.Borrowed.Load(), 70*blockBytes)
 		}
 		disk.Room.Store(100 * blockBytes)
-		time.Sleep(3 * spool.Tick)
+		require.AdvanceClock(3 * spool.Tick)
 		require.Equal(t, disk.Borrowed.Load(), 10*blockBytes)
 		require.Equal(t, c[1].evicted.Load(), true)
 		c[0].read(t, 10*blockBytes)

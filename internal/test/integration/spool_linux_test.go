@@ -30,13 +30,13 @@ func TestSpoolKeepsJobsOfPausedWorkers(t *testing.T) {
 				if l.redeliver {
 					r.do("CONFIG", "SET", "redeliver", "jobs*")
 				}
-				r.checkPausedWorkers(pause)
+				r.checkPausedWorkers(pause, l.redeliver)
 			})
 		}
 	}
 }
 
-func (r spoolRig) checkPausedWorkers(pause time.Duration) {
+func (r spoolRig) checkPausedWorkers(pause time.Duration, redelivers bool) {
 	jobs := 3
 	if r.routes[0].proxied { // the follower's sockets hold jobs too
 		jobs = 6
@@ -54,7 +54,9 @@ func (r spoolRig) checkPausedWorkers(pause time.Duration) {
 	}
 	r.awaitLastPop(queues)
 	<-time.After(pause)
-	r.awaitSpooled()
+	if !redelivers { // otherwise the sockets may hold all the jobs that may await their receipt
+		r.awaitSpooled()
+	}
 	var reading sync.WaitGroup
 	for i, c := range workers {
 		reading.Go(func() {

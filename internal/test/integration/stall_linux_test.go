@@ -12,9 +12,9 @@ import (
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-// Clients that stall within a large value are disconnected when others need the memory. A client that
-// publishes to stalled subscribers is not.
-func TestStalledClientsAreDisconnected(t *testing.T) {
+// Clients that stall within a large value keep their connections, and so does a client that publishes to stalled
+// subscribers. Neither delays a large write.
+func TestStalledClientsDelayNoWrite(t *testing.T) {
 	runScenario(t, func(s *scenario) {
 		value := bytes.Repeat([]byte("v"), 8<<20)
 		command := func(words ...string) []byte {
@@ -24,11 +24,16 @@ func TestStalledClientsAreDisconnected(t *testing.T) {
 			}
 			return b
 		}
+		var resumptions []func()
 		for i := range 8 {
 			conn := s.dial()
 			defer conn.Close()
-			half := command("SET", fmt.Sprint("half-", i), string(value))[:len(value)*3/4]
-			go func() { _, _ = conn.Write(half) }() // blocks if the router stops reading
+			set, sent := command("SET", fmt.Sprint("half-", i), string(value)), len(value)*3/4
+			require.Success(s.T)(conn.Write(set[:sent]))
+			resumptions = append(resumptions, func() {
+				require.Success(s.T)(conn.Write(set[sent:]))
+				require.ReadText(s.T, conn, "+OK\r\n+OK\r\n")
+			})
 		}
 		for range 20 {
 			conn := s.dial()
@@ -57,6 +62,8 @@ func TestStalledClientsAreDisconnected(t *testing.T) {
 			reply := ask("SET", "whole", string(value))
 			return reply == "+OK", reply
 		})
-		s.awaitLog(s.Router, "left a command unfinished, and others need the memory")
+		for _, resume := range resumptions {
+			resume()
+		}
 	}, "--large-budget", "64MiB", "--answer-budget", "16MiB", "--max-value", "8MiB")
 }

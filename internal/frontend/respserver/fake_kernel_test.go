@@ -40,10 +40,14 @@ func (s *scheduler) park(id int, isReady func() bool) {
 
 // listReady returns the goroutines that can continue. All must be parked or blocked.
 func (s *scheduler) listReady() []int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.parked)), func(id int) bool { return !s.parked[id].isReady() })
 }
 
 func (s *scheduler) resume(id int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	g := s.parked[id]
 	delete(s.parked, id)
 	close(g.resume)

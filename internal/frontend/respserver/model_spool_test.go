@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing/synctest"
+	"time"
 
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/spooldisk"
@@ -48,12 +49,19 @@ func (m *model) drawDisk(blockBytes int) spool.Disk {
 	return disk
 }
 
+// advanceClock lets timers fire. The race detector does not order their goroutines after the model, so the lock must.
+func (h *fakeHost) advanceClock(d time.Duration) {
+	defer require.AdvanceClock(d)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+}
+
 // passTime runs when no event is possible, and reports whether the spool has caused one.
 func (m *model) passTime() bool {
-	require.AdvanceClock(spool.Delay + spool.Tick)
+	m.host.advanceClock(spool.Delay + spool.Tick)
 	if m.disk == diskFrozen && m.reapedAt != m.countProgress() {
 		m.reapedAt = m.countProgress()
-		require.AdvanceClock(defaultReapInterval)
+		m.host.advanceClock(defaultReapInterval)
 		m.server.reapIdle(m.server.unixSeconds())
 		synctest.Wait()
 	}

@@ -240,7 +240,7 @@ func (m *model) run() {
 		case n == disturbed:
 			m.calmDown()
 		case m.rand.IntN(rarity) == 0:
-			require.AdvanceClock(spool.Delay)
+			m.host.advanceClock(spool.Delay)
 		case len(events) > 0:
 			events[m.rand.IntN(len(events))]()
 		case !m.passTime() && !m.tickReceipts() && !m.reapLingering() && !m.outlastSlowUpload():
@@ -477,7 +477,7 @@ func (m *model) stop() {
 	}
 	m.disk = diskWorks
 	runUntilIdle()
-	require.AdvanceClock(spool.Delay)
+	m.host.advanceClock(spool.Delay)
 	for _, l := range m.server.cfg.Loops {
 		l.Close()
 	}

@@ -55,7 +55,7 @@
 //     TestLogReaderGone, TestFailingSystemCalls
 //   - clients that disconnect mid-command, send pipelines of 10,000 commands, read slowly, or stall within
 //     large values: TestClientsVanishMidCommand, TestDeepPipelines, TestSlowReaders,
-//     TestStalledClientsAreDisconnected
+//     TestStalledClientsDelayNoWrite
 //   - clients that close, half-close or reset while they are paused or blocked, or that quit before they have read
 //     their replies: TestConnectionEnds, TestConnectionEndsOverEncryptedLinks
 //   - clients that close during a stall, at once or after a timeout: TestHangUpsInAStall

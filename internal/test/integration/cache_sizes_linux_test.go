@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
 	"strconv"
@@ -35,11 +36,20 @@ func sweepValueSizes(t *testing.T, sharesDisk bool) {
 	}
 	require.NoError(t, s.Start(s.ctx))
 	s.awaitInSync()
+	const maxRefusals = 3
+	refusals := 0
 	for phase, lengths := range [][]int{{15_000}, {22_000}, {100_000, 200}, {400_000}, {33_000}} {
 		for key, written := 0, 0; written < 2*serverMiB<<20; key++ {
 			value := strings.Repeat("v", lengths[key%len(lengths)])
-			err := s.client.Set(s.ctx, fmt.Sprint(phase, ":", key), value, 0).Err()
-			if err != nil {
+			write := func(ctx context.Context) error { return s.client.Set(ctx, fmt.Sprint(phase, ":", key), value, 0).Err() }
+			// The replicas of such a value exceed the margin that eviction keeps for writes in flight.
+			mayBeRefused := len(value) > serverMiB<<20/32 && refusals < maxRefusals
+			switch err := write(s.ctx); {
+			case err == nil:
+			case mayBeRefused && strings.HasPrefix(err.Error(), "OOM"):
+				refusals++
+				s.retry("eviction has made room", write)
+			default:
 				t.Fatalf("write %d of values of %v bytes: %v", key, lengths, err)
 			}
 			written += len(value)

@@ -79,7 +79,9 @@ func leaveValueUnread(t *testing.T, s *Server, k *testClient) *Conn {
 	return c
 }
 
+// awaitSpooled makes all of the memory of a connection's output wanted, and waits until it is free.
 func awaitSpooled(t *testing.T, c *Conn) {
+	c.server.cfg.Engine.(*mapEngine).awaitsMemory.Store(true)
 	require.Eventually(t, "the spool", func() bool { return c.outputMemory() == 0 && c.out.AwaitsPeer() })
 }
 

@@ -85,6 +85,9 @@ func (fc *feedChecker) checkOrder(s sim.Segment) {
 		if r.Head.Kind == kv.Tombstone && !s.Shows(r.DB, newest.Head) {
 			continue // a stale replica's record is deleted under its own version, after the key's tombstone is collected
 		}
+		if r.Head.Version == newest.Head.Version && !r.Head.LiveAt(s.Time) && newest.Head.Kind == kv.Tombstone {
+			continue // one replica still has the expired record, which a standby applies as a deletion too
+		}
 		isNewest := func(o *sim.Archived) bool { return o.Head == newest.Head && o.DB == r.DB && slices.Equal(o.Key, r.Key) }
 		if !slices.ContainsFunc(s.Records, isNewest) {
 			fc.failf("STANDBY", name.Key, "a segment has %q as %s, but an earlier one as %s", r.Key, fc.w.Head(r.Head), fc.w.Head(newest.Head))

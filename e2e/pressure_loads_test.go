@@ -129,6 +129,15 @@ func rewriteInTransaction(ctx context.Context, db *redis.Client, n int) error {
 	return err
 }
 
+func writeInTransaction(ctx context.Context, db *redis.Client, n int) error {
+	txn := db.TxPipeline()
+	for _, key := range mediumValues.keys(n, 100) {
+		txn.Set(ctx, key, mediumValues.value(), 0)
+	}
+	_, err := txn.Exec(ctx)
+	return err
+}
+
 func holdValuesInScript(ctx context.Context, db *redis.Client, n int) error {
 	const script = `
 		local held = {}
@@ -189,16 +198,17 @@ func listSlowLoads(pressureEnded *atomic.Bool) []pressureLoad {
 		}
 		return slowConn{idleTimeoutConn{conn}, pressureEnded}, conn.(*net.TCPConn).SetReadBuffer(2 * slowPieceBytes)
 	}
-	transfer := func(count int, command func(key, value string) []any) func(context.Context, *redis.Client, int) error {
+	slowly := func(round func(context.Context, *redis.Client, int) error) func(context.Context, *redis.Client, int) error {
 		return func(ctx context.Context, db *redis.Client, n int) error {
 			slow := newPressureClient(db.Options().Addr, dial)
 			defer slow.Close()
-			return hugeValues.pipeline(count, command)(ctx, slow, n)
+			return round(ctx, slow, n)
 		}
 	}
 	return []pressureLoad{
-		{"slow download", 8, transfer(4, getValue)}, // more than the sockets of Docker's proxy hold
-		{"slow upload", 20, transfer(1, setValue)},
+		{"slow download", 8, slowly(hugeValues.pipeline(4, getValue))}, // more than the sockets of Docker's proxy hold
+		{"slow upload", 20, slowly(hugeValues.pipeline(1, setValue))},
+		{"slow transaction", 8, slowly(writeInTransaction)},
 	}
 }
 

@@ -30,9 +30,8 @@
 //	               an unread reply                    the spool
 //	               a shared pub/sub message           the spool; its subscribers if that is half full
 //
-// Once the request budget is full, the rest of an arriving command or an open transaction goes to the spool. When it
-// is complete, it gets a grant or the single overdraft, and so waits for no other client. Only a large
-// transaction whose client stops between two commands keeps the overdraft meanwhile.
+// Once the request budget is full, the rest of an arriving command goes to the spool, and so does a large open
+// transaction. When either is complete, it gets a grant or the single overdraft, and so waits for no other client.
 //
 // The remaining budgets have no queue for memory:
 //

@@ -1,6 +1,8 @@
 package resp
 
 import (
+	"bytes"
+
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
@@ -18,8 +20,10 @@ type call struct {
 	argv [][]byte // valid until the core has been handed the requests of the current batch
 	size int      // total length of argv, in bytes
 
+	input []byte // the command as the client has sent it; valid like argv
+
 	inputFollows bool // the client has already sent more
-	ownsWords    bool // the words of argv stay valid for good, although argv itself does not
+	ownsInput    bool // input stays valid for good
 	takesTurn    bool // the handler must submit a request, with which the core orders it: see turns.go
 
 	// store is set for a command inside an atomic step; see stepHost. The step may be restarted or discarded,
@@ -135,6 +139,17 @@ func (c *call) render(h *handlers, b []byte, res response) []byte {
 		return render(h, b, res)
 	}
 	return res.appendAsReply(b)
+}
+
+// cloneArgv copies a command's words into one buffer.
+func cloneArgv(argv [][]byte) [][]byte {
+	buf, size := bytes.Join(argv, nil), 0
+	clone := make([][]byte, len(argv))
+	for i, a := range argv {
+		end := size + len(a)
+		clone[i], size = buf[size:end:end], end
+	}
+	return clone
 }
 
 // wallMicros returns the time of the command in Unix microseconds.

@@ -232,7 +232,7 @@ func TestQueuedCommandsAreBounded(t *testing.T) {
 	r.call("MULTI")
 	refusals, peak := 0, 0
 	for range 10_000 {
-		refusals += strings.Count(r.call("INCR", "n"), "--transaction-budget")
+		refusals += strings.Count(r.call("SET", "k", strings.Repeat("v", 2000)), "--transaction-budget")
 		peak = max(peak, r.s.HeldBytes())
 	}
 	if held := r.s.HeldBytes(); refusals != 1 || peak < 1<<19 || peak > 1<<20 || held > 1<<10 {

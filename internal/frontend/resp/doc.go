@@ -9,7 +9,7 @@
 //
 //   - inputBuffer and parser find it in the byte stream.
 //   - dispatcher looks it up in the command table (package spec), has prechecker validate it, and
-//     runs it, queues it in a transaction, or makes it wait.
+//     runs it, adds it to the commandQueue of a transaction, or makes it wait.
 //   - The handler of its family (handlers.go) executes it. A handler sees a call, its own state and
 //     the parts of the Host that it needs, but never the Session.
 //   - call.reply replies at once. call.submit sends a request to the core through requestWriter, and

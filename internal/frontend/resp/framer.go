@@ -1,40 +1,30 @@
 package resp
 
-import (
-	"bytes"
-	"math"
-)
+import "bytes"
 
-// Framer finds the ends of units in input that a session has yet to get, and keeps none of their arguments. A unit is a
-// command, or a whole transaction: what a session holds in memory until it is complete.
+// Framer finds the ends of the commands in input that a session has yet to get, and keeps none of their arguments.
 //
 // Its results only schedule the input. The session parses every byte itself.
 type Framer struct {
-	parser        parser
-	carry         []byte  // the start of a line, or of a command of one word
-	scanned       int64   // bytes before carry; negative for those that the session had at the start
-	taken         int64   // bytes that the session has got
-	ends          []int64 // of the units after taken
-	inTransaction bool
-	failed        bool
+	parser  parser
+	carry   []byte  // the start of a line
+	scanned int64   // bytes before carry; negative for those that the session had at the start
+	taken   int64   // bytes that the session has got
+	ends    []int64 // of the commands after taken
+	failed  bool
 }
 
-// maxFramedWord is the longest command of one word whose name a Framer reads.
-const maxFramedWord = 64
-
-// minEndDistance is the bytes within which a Framer treats short units as one.
+// minEndDistance is the bytes within which a Framer treats short commands as one.
 const minEndDistance = 16 << 10
 
 // NewFramer returns a Framer for the input that follows what the session has got.
 func (s *Session) NewFramer() *Framer {
 	unparsed := s.input.unparsed()
-	f := &Framer{scanned: -int64(len(unparsed)), inTransaction: s.dispatcher.handlers.transaction.tx.open}
+	f := &Framer{scanned: -int64(len(unparsed))}
 	if p := &s.parser; p.skipping {
 		f.parser = parser{state: p.state, left: p.left, need: p.need, skipping: true}
 	}
-	limits := *s.client.limits
-	limits.MaxArguments, limits.MaxCommand = math.MaxInt32, maxFramedWord
-	f.parser.limits, f.parser.framesOnly = &limits, true
+	f.parser.limits, f.parser.framesOnly = s.client.limits, true
 	f.Scan(unparsed)
 	return f
 }
@@ -55,24 +45,12 @@ func (f *Framer) Scan(b []byte) {
 		case parseFailed:
 			f.failed = true
 			return
-		case parseOK:
-			f.followTransaction(p.arguments(b, nil))
 		}
 		b = b[p.pos:]
 		f.scanned += int64(p.pos)
-		if !f.inTransaction && f.scanned > f.taken {
+		if f.scanned > f.taken {
 			f.addEnd()
 		}
-	}
-}
-
-func (f *Framer) followTransaction(words [][]byte) {
-	is := func(name string) bool { return len(words) == 1 && bytes.EqualFold(words[0], []byte(name)) }
-	switch {
-	case is("multi"):
-		f.inTransaction = true
-	case is("exec"), is("discard"), is("reset"):
-		f.inTransaction = false
 	}
 }
 
@@ -91,7 +69,7 @@ func (f *Framer) Take(n int) {
 	}
 }
 
-// CountRest returns the bytes that complete the session's current unit, or 0 unless all have been scanned.
+// CountRest returns the bytes that complete the session's current command, or 0 unless all have been scanned.
 func (f *Framer) CountRest() int64 {
 	if len(f.ends) == 0 {
 		return 0

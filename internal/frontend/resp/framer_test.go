@@ -10,43 +10,26 @@ import (
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-// framedInput is an input with the positions at which its commands and its units end.
+const longestLine = 128
+
+// framedInput is an input with the positions at which its commands end.
 type framedInput struct {
-	bytes           []byte
-	commands, units []int
+	bytes    []byte
+	commands []int
 }
 
 func drawFramedInput(rng *rand.Rand) (in framedInput) {
-	add := func(command []byte) {
-		in.bytes = append(in.bytes, command...)
+	for range 100 {
+		decoy := strings.Repeat("*1\r\n$4\r\nPING\r\n", 1+rng.Intn(1<<rng.Intn(12)))
+		kinds := append(randomCommands(rng, 3), encodeCommand("SET", "k", decoy), encodeCommand(decoy), []byte("\r\n"))
+		in.bytes = append(in.bytes, kinds[rng.Intn(len(kinds))]...)
 		in.commands = append(in.commands, len(in.bytes))
-	}
-	addWord := func(words ...string) {
-		word := words[rng.Intn(len(words))]
-		add([][]byte{encodeCommand(word), []byte(word + "\r\n")}[rng.Intn(2)])
-	}
-	addAny := func() {
-		decoy := strings.Repeat("*1\r\n$4\r\nEXEC\r\n", 1+rng.Intn(1<<rng.Intn(12)))
-		kinds := append(randomCommands(rng, 3), encodeCommand("SET", "multi", decoy), encodeCommand(decoy), []byte("\r\n"))
-		add(kinds[rng.Intn(len(kinds))])
-	}
-	for range 60 {
-		if rng.Intn(4) == 0 {
-			addWord("MULTI", "multi")
-			for range rng.Intn(5) {
-				addAny()
-			}
-			addWord("EXEC", "Discard", "reset")
-		} else {
-			addAny()
-		}
-		in.units = append(in.units, len(in.bytes))
 	}
 	return in
 }
 
 // A Framer may start at any byte, also within a command that its session skips.
-func TestFramerFindsTheEndsOfUnits(t *testing.T) {
+func TestFramerFindsTheEndsOfCommands(t *testing.T) {
 	for seed := range require.Seeds(t, int64(300)) {
 		rng := rand.New(rand.NewSource(seed))
 		in, r := drawFramedInput(rng), newRig(func(l *Limits) { l.MaxCommand = 10_000 })
@@ -59,14 +42,14 @@ func TestFramerFindsTheEndsOfUnits(t *testing.T) {
 			n := min(len(in.bytes)-scanned, 1+rng.Intn(1<<rng.Intn(13)))
 			f.Scan(in.bytes[scanned : scanned+n])
 			scanned += n
-			next, _ := slices.BinarySearch(in.units, taken+1)
-			want, got := in.units[next], taken+int(f.CountRest())
-			isRight := slices.Contains(in.units, got) && want <= got && got <= min(scanned, want+minEndDistance)
+			next, _ := slices.BinarySearch(in.commands, taken+1)
+			want, got := in.commands[next], taken+int(f.CountRest())
+			isRight := slices.Contains(in.commands, got) && want <= got && got <= min(scanned, want+minEndDistance)
 			if want > scanned {
 				isRight = got == taken
 			}
-			if !isRight || f.ExpectsMore() == slices.Contains(in.commands, scanned) || len(f.carry) > 2*maxFramedWord {
-				t.Fatalf("seed %d: the unit at %d of %d bytes ends at %d, not %d: %+v", seed, taken, scanned, want, got, f)
+			if !isRight || f.ExpectsMore() == slices.Contains(in.commands, scanned) || len(f.carry) > longestLine {
+				t.Fatalf("seed %d: the command at %d of %d bytes ends at %d, not %d: %+v", seed, taken, scanned, want, got, f)
 			}
 			if rng.Intn(10) == 0 {
 				n = rng.Intn(scanned - taken + 1)

@@ -71,7 +71,7 @@ func (h *migrateHandler) migrate(c *call) {
 	case c.hasTooManyKeys():
 		c.fail(transactionLimitText(c.client.limits.MaxTransaction))
 	default:
-		argv, _ := cloneArgv(c.argv) // the input buffer is reused
+		argv := cloneArgv(c.argv) // the input buffer is reused
 		c.submit(step.OpMultiKey, nil).Statements = []step.Statement{*newBuiltinStatement(h.handlers, c.client, c.cmd, argv, c.client.DB)}
 	}
 }

@@ -49,7 +49,7 @@ type parser struct {
 	args   []span
 	inline [][]byte
 
-	framesOnly    bool // every command with arguments is skipped: see Framer
+	framesOnly    bool // every array is skipped: see Framer
 	skipping      bool
 	exceeded      exceededLimit
 	protocolError string
@@ -168,7 +168,7 @@ func (p *parser) parseArrayHeader(b []byte, authenticated bool) parseResult {
 		return parseEmpty
 	}
 	p.argc, p.left, p.state = int(n), int(n), atHeader
-	p.skipping = p.framesOnly && p.argc > 1
+	p.skipping = p.framesOnly
 	if p.argc > p.limits.MaxArguments {
 		p.skipping, p.exceeded = true, exceededLimit{text: "ERR the command has more arguments than the limit of " + strconv.Itoa(p.limits.MaxArguments)}
 	}

@@ -91,7 +91,7 @@ func appendConfirmation(b []byte, c *call, k pubsub.Kind, name []byte) []byte {
 func (h *pubsubHandler) publish(c *call) {
 	if c.takesTurn {
 		c.submit(step.OpTurn, nil)
-		c.replies.at(c.requests.seq).message, _ = cloneArgv(c.argv[1:])
+		c.replies.at(c.requests.seq).message = cloneArgv(c.argv[1:])
 		return
 	}
 	sent, kind, channel, message := 0, subscriptionKind(c.cmd), c.argv[1], c.argv[2]

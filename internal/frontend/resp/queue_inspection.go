@@ -23,7 +23,7 @@ func (h *keyHandler) copyBlocking(c *call) *BlockingCommand {
 	if old := h.latestBlocking; old != nil && slices.EqualFunc(old.argv, c.argv, bytes.Equal) {
 		return old
 	}
-	argv, _ := cloneArgv(c.argv)
+	argv := cloneArgv(c.argv)
 	b := &BlockingCommand{cmd: c.cmd, argv: argv}
 	if c.size <= maxRetainedBlockingBytes {
 		h.latestBlocking = b

@@ -249,9 +249,12 @@ func (r *rig) feed(data []byte) {
 	r.resume()
 }
 
-// resume runs the session for as long as it is Runnable.
+// resume runs the session for as long as it is Runnable, and admits its transactions.
 func (r *rig) resume() {
-	for r.s.Runnable() {
+	for r.s.Runnable() || r.s.CountBytesToAdmit() > 0 {
+		if !r.s.Runnable() {
+			r.s.Admit(nil)
+		}
 		r.batch = r.s.Resume(r.batch[:0])
 		r.executeBatch()
 		r.collect()

@@ -189,17 +189,6 @@ func (s *Session) HeldBytes() int {
 	return s.input.heldBytes() + s.replies.requestBytes + s.replies.queuedBytes + s.TransactionBytes()
 }
 
-// TransactionBytes returns the part of HeldBytes that an open transaction uses. It is 0 for a small one,
-// which a client may keep open for as long as it likes.
-func (s *Session) TransactionBytes() int {
-	return max(0, s.dispatcher.handlers.transaction.tx.memory-smallTransaction)
-}
-
-// StaysSmallTransaction reports whether an open transaction is likely to be small after n more bytes of input.
-func (s *Session) StaysSmallTransaction(n int) bool {
-	return s.dispatcher.handlers.transaction.tx.memory+len(s.input.unparsed())+n <= smallTransaction
-}
-
 // CountMissingBytes returns the bytes that complete the argument being received.
 func (s *Session) CountMissingBytes() int {
 	return max(0, s.parser.argumentEnd()-len(s.input.unparsed()))
@@ -357,8 +346,8 @@ func (s *Session) execute(result parseResult, b []byte) bool {
 			size = s.parser.pos // an inline command announces no lengths
 		}
 		s.dispatcher.call.inputFollows = s.parser.pos < len(b)
-		s.dispatcher.call.ownsWords = s.input.yieldsToCommand(size, len(b)-s.parser.pos)
-		return s.dispatcher.dispatch(s.argv, size)
+		s.dispatcher.call.ownsInput = s.input.yieldsToCommand(size, len(b)-s.parser.pos)
+		return s.dispatcher.dispatch(b[:s.parser.pos], s.argv, size)
 	case parseTooLarge:
 		s.dispatcher.handlers.transaction.tx.reject(&s.dispatcher.call, s.parser.limitErrorText(lookup(s.parser.exceeded.name)))
 	case parseFailed:

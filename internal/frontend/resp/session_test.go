@@ -338,6 +338,8 @@ func TestLongValueInATransactionIsBufferedOnce(t *testing.T) {
 		for data := range slices.Chunk(input, readBytes) {
 			batch = r.s.Feed(data, batch)
 		}
+		r.s.Admit(nil)
+		batch = r.s.Resume(batch)
 	})
 	// The growing buffer takes twice the value, and the queue keeps it.
 	if allocated > 5*valueBytes/2 || len(batch) != 1 || !batch[0].Shared {

@@ -1,7 +1,6 @@
 package resp
 
 import (
-	"bytes"
 	"fmt"
 	"math"
 	"slices"
@@ -40,28 +39,32 @@ const errExecAbortPrefix = "EXECABORT Transaction discarded because of: "
 
 // transaction holds the commands queued between MULTI and EXEC.
 type transaction struct {
-	open     bool
-	failed   bool // a command was rejected, so EXEC aborts
-	writes   bool // some command may write; see queuedCommand.writes
-	db       kv.DB
-	commands []queuedCommand
-	memory   int       // estimated bytes that the commands occupy
-	host     *stepHost // shared by its statements; nil until one needs it
+	open   bool
+	failed bool // a command was rejected, so EXEC aborts
+	swaps  bool // it is a SWAPDB, which the core runs only as a request of its own
 	// watching is set from the first WATCH, before MULTI, until UNWATCH or the end of the transaction.
 	watching bool
+
+	queue      commandQueue // until EXEC builds the commands
+	memory     int          // estimated bytes of the built commands
+	isAdmitted bool         // the session's owner has that memory
+
+	commands []queuedCommand
+	writes   bool      // some command may write; see queuedCommand.writes
+	host     *stepHost // shared by its statements; nil until one needs it
 }
 
 // reset discards the transaction and its watches.
 func (t *transaction) reset() { *t = transaction{} }
 
-// swaps reports whether the transaction is a SWAPDB, which the core runs only as a request of its own.
-func (t *transaction) swaps() bool {
-	return len(t.commands) > 0 && t.commands[0].cmd.inMulti == swapsDBs
+// needsAdmission reports whether EXEC must wait for Session.Admit.
+func (t *transaction) needsAdmission() bool {
+	return !t.isAdmitted && (t.memory > smallTransaction || t.queue.taken > 0)
 }
 
 // reject fails the command and, if a transaction is open, makes its EXEC abort.
 func (t *transaction) reject(c *call, text string) {
-	t.failed, t.commands, t.memory = true, nil, 0
+	t.failed, t.queue, t.memory = true, commandQueue{}, 0
 	c.fail(text)
 }
 
@@ -104,16 +107,18 @@ func (it *queuedCommand) followsStep() bool { return it.cmd.inMulti == afterStep
 // argument, and for each key. A script also has a copy of its arguments.
 const queuedCommandBytes, queuedArgumentBytes, queuedKeyBytes, queuedScriptBytes = 256, 24, 104, 384
 
-// memory returns the estimated bytes of a command whose arguments have size bytes.
-func (it *queuedCommand) memory(size int) int {
-	n := queuedArgumentBytes*len(it.argv) + size
-	if it.stmt != nil {
-		if it.stmt.Script != nil {
-			n += n + queuedScriptBytes
-		}
-		n += queuedKeyBytes * len(it.stmt.Keys)
+// estimateMemory returns the bytes of the command as a queuedCommand.
+func (c *call) estimateMemory() int {
+	n := queuedArgumentBytes*len(c.argv) + c.size
+	if c.cmd.script || c.cmd.inMulti == inStep {
+		n += n + queuedScriptBytes
 	}
-	return n + queuedCommandBytes
+	if c.cmd.keyCommand != nil || c.cmd.script {
+		for range c.cmd.KeyIndexes(c.argv) {
+			n += queuedKeyBytes
+		}
+	}
+	return max(n+queuedCommandBytes, len(c.input))
 }
 
 // writes reports whether the command may change a key or publish a message.
@@ -131,7 +136,7 @@ func (h *transactionHandler) multi(c *call) {
 		c.fail("ERR MULTI calls can not be nested")
 		return
 	}
-	h.tx = transaction{open: true, db: c.client.DB, watching: h.tx.watching}
+	h.tx = transaction{open: true, watching: h.tx.watching}
 	c.ok()
 }
 
@@ -160,19 +165,32 @@ func (h *transactionHandler) add(c *call) string {
 	if c.hasTooManyKeys() {
 		return transactionLimitText(c.client.limits.MaxTransaction)
 	}
-	argv, size := c.retainArgv()
-	it := queuedCommand{cmd: c.cmd, argv: argv}
-	m.db = h.bind(c.client, &it, m.db)
-	m.memory += it.memory(size)
+	m.memory += c.estimateMemory()
 	switch limit := c.client.limits.MaxTransaction; {
-	case m.swaps() || c.cmd.inMulti == swapsDBs && (m.watching || len(m.commands) > 0):
+	case m.swaps || c.cmd.inMulti == swapsDBs && (m.watching || m.queue.commands > 0):
 		return "ERR swapdb must be the only command of its transaction, without WATCH"
 	case m.memory > limit:
 		return transactionLimitText(limit)
 	}
-	m.writes = m.writes || it.writes()
-	m.commands = append(step.Grow(m.commands, max(1, usualCommands-len(m.commands))), it)
+	m.swaps = c.cmd.inMulti == swapsDBs
+	m.queue.add(c)
 	return ""
+}
+
+// build turns the queued bytes, if there are any, into commands.
+func (h *transactionHandler) build(client *clientState) {
+	m, db := &h.tx, client.DB
+	if m.queue.commands == 0 {
+		return
+	}
+	m.commands = step.Grow(m.commands, m.queue.commands)
+	for cmd, argv := range m.queue.parse(client.limits) {
+		it := queuedCommand{cmd: cmd, argv: argv}
+		db = h.bind(client, &it, db)
+		m.writes = m.writes || it.writes()
+		m.commands = append(m.commands, it)
+	}
+	m.queue = commandQueue{}
 }
 
 // bind prepares a command to run in db, and returns the database of the next one. A command with invalid
@@ -200,28 +218,6 @@ func (h *transactionHandler) bind(client *clientState, it *queuedCommand, db kv.
 	return db
 }
 
-// usualCommands is the number of commands for which a transaction allocates at once.
-const usualCommands = 6
-
-// retainArgv returns the command's words in memory that outlives the call, and their total length.
-func (c *call) retainArgv() (argv [][]byte, size int) {
-	if !c.ownsWords {
-		return cloneArgv(c.argv)
-	}
-	return slices.Clone(c.argv), c.size
-}
-
-// cloneArgv copies a command's words into one buffer, and returns them with their total length.
-func cloneArgv(argv [][]byte) (clone [][]byte, size int) {
-	buf := bytes.Join(argv, nil)
-	clone = make([][]byte, len(argv))
-	for i, a := range argv {
-		end := size + len(a)
-		clone[i], size = buf[size:end:end], end
-	}
-	return clone, size
-}
-
 func (h *transactionHandler) exec(c *call) {
 	m := &h.tx
 	switch {
@@ -246,7 +242,7 @@ func (h *transactionHandler) exec(c *call) {
 	if c.takesTurn {
 		in.Op = step.OpTurn
 	}
-	if m.swaps() && m.commands[0].reply == nil {
+	if m.swaps && m.commands[0].reply == nil {
 		if a, b, text := parseSwap(m.commands[0].argv, c.client.limits.Databases); text == "" {
 			setSwap(in, a, b, c.client.level)
 		}

@@ -35,7 +35,7 @@ func (in *spooledInput) isStuck() bool {
 	return in.isFull.Load() && (in.queue.Usage().Refused || in.conn.server.spool.IsFrozen())
 }
 
-// awaitsClient reports whether the session's current command or transaction is still arriving, and not too long to run.
+// awaitsClient reports whether the session's current command is still arriving, and not too long to run.
 func (in *spooledInput) awaitsClient() bool {
 	isIncomplete := in.framer.CountRest() == 0 && (in.framer.ExpectsMore() || in.bytes == 0)
 	return isIncomplete && !in.ended && in.bytes <= in.conn.server.cfg.Limits.MaxCommand
@@ -69,6 +69,9 @@ func (c *Conn) closeSpoolLocked() {
 
 // settleSpoolLocked drops input that can no longer run, and decides whether the spool takes more.
 func (c *Conn) settleSpoolLocked() {
+	if !c.mu.session.HasTakenChunks() {
+		c.dropSpooledTransactionLocked()
+	}
 	in := c.mu.spooled
 	if in == nil {
 		return
@@ -120,17 +123,17 @@ func (c *Conn) endInputLocked() {
 // describeInputLocked returns the facts from which the request budget decides.
 func (c *Conn) describeInputLocked() nextInput {
 	s, in := c.mu.session, c.mu.spooled
-	next := nextInput{awaitsReplies: c.awaitsRepliesLocked()}
+	isMoving, isStuck := c.inspectSpooledTransactionLocked()
+	next := nextInput{awaitsRouter: c.awaitsRepliesLocked() || isMoving, isStuck: isStuck}
 	switch {
+	case isStuck: // its transaction stays in memory, and may grow only with the overdraft
 	case in == nil:
 		next.spools = s.IsAuthenticated()
 	case in.awaitsClient():
 		next.isStuck = in.isStuck()
 		next.spools = !next.isStuck
-	case in.framer.CountRest() > 0:
+	default:
 		next.arrived = in.framer.CountRest()
-	case s.StaysSmallTransaction(in.bytes): // its client may await QUEUED
-		next.arrived = int64(in.bytes)
 	}
 	return next
 }
@@ -154,7 +157,7 @@ func (c *Conn) planFeedLocked() move {
 		return moveFeed
 	case admitted && !next.spools:
 		return c.loadLocked(in)
-	case !isSpooled && next.awaitsReplies: // they free its memory
+	case !isSpooled && next.awaitsRouter:
 		return moveWait
 	case next.arrived == 0 && c.maySpoolLocked():
 		return moveSpool
@@ -171,7 +174,7 @@ func (c *Conn) loadLocked(in *spooledInput) move {
 	if c.server.requests.hasTurn(&c.account) {
 		n = max(n, min(c.mu.session.CountMissingBytes(), maxLoadBytes))
 	}
-	b := in.takeFromMemory(make([]byte, 0, min(n, in.bytes)))
+	b := in.queue.TakeFromMemory(make([]byte, 0, min(n, in.bytes)))
 	if len(b) < cap(b) {
 		in.loading = true
 		go c.loadFromDisk(in, b)
@@ -181,40 +184,12 @@ func (c *Conn) loadLocked(in *spooledInput) move {
 	return moveUnspool
 }
 
-// take moves the queue's first bytes to the spare capacity of b.
-func (in *spooledInput) take(b, first []byte) []byte {
-	n := min(len(first), cap(b)-len(b))
-	in.queue.Discard(n)
-	return append(b, first[:n]...)
-}
-
-// takeFromMemory fills b up to the first byte that is on disk.
-func (in *spooledInput) takeFromMemory(b []byte) []byte {
-	for first := in.queue.Peek(); first != nil && len(b) < cap(b); first = in.queue.Peek() {
-		b = in.take(b, first)
-	}
-	return b
-}
-
-// takeFromDisk fills the rest of b, after takeFromMemory.
-func (in *spooledInput) takeFromDisk(b []byte) ([]byte, error) {
-	buffer := spool.NewBuffer()
-	defer buffer.Release()
-	for len(b) < cap(b) {
-		first, err := in.queue.Load(buffer)
-		if err != nil {
-			return nil, err
-		}
-		b = in.takeFromMemory(in.take(b, first))
-	}
-	return b, nil
-}
-
 func (c *Conn) loadFromDisk(in *spooledInput, b []byte) {
-	b, err := in.takeFromDisk(b)
+	filled := [][]byte{b}
+	err := in.queue.Take(filled)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	in.loading, in.loaded = false, b
+	in.loading, in.loaded = false, filled[0]
 	if err != nil && c.mu.spooled == in {
 		c.close(reasonSpoolFailed)
 	}

@@ -131,16 +131,35 @@ func (k *modelClient) addCommand(r *rand.Rand) {
 	case 5:
 		k.add("*1\r\n"+bulk(k.name), "KEYS", k.name)
 	case 6:
-		k.add("+OK\r\n", "MULTI")
-		k.add("+QUEUED\r\n", "APPEND", k.name, payload)
-		k.log += payload
-		k.add(fmt.Sprintf("*1\r\n:%d\r\n", len(k.log)), "EXEC")
+		k.addTransaction(r, payload)
 	case 7: // many arguments, of which the last may be long
 		keys := slices.Repeat([]string{strings.Repeat("k", 2000)}, r.IntN(24))
 		k.add(":0\r\n", slices.Concat([]string{"DEL"}, keys, []string{payload})...)
 	default:
 		k.addAppend(payload)
 	}
+}
+
+// largeTransaction exceeds the bytes that a session queues outside the request budget.
+const largeTransaction = 300 << 10
+
+// addTransaction adds one that appends the payload to the log. Keys that do not exist make some large.
+func (k *modelClient) addTransaction(r *rand.Rand, payload string) {
+	k.add("+OK\r\n", "MULTI")
+	k.add("+QUEUED\r\n", "APPEND", k.name, payload)
+	deletions, key := 0, strings.Repeat("k", 3000<<r.IntN(5))
+	if r.IntN(2) == 0 {
+		deletions = (largeTransaction + r.IntN(largeTransaction/3)) / len(key)
+	}
+	for range deletions {
+		k.add("+QUEUED\r\n", "DEL", key)
+	}
+	if r.IntN(5) == 0 {
+		k.add("+OK\r\n", "DISCARD")
+		return
+	}
+	k.log += payload
+	k.add(fmt.Sprintf("*%d\r\n:%d\r\n%s", 1+deletions, len(k.log), strings.Repeat(":0\r\n", deletions)), "EXEC")
 }
 
 func (k *modelClient) addAppend(payload string) {

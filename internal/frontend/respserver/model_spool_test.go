@@ -105,6 +105,11 @@ func (m *model) checkSpoolBounds() {
 		m.reach(repliesSpooled, c.out.Backlog().Disk > 0)
 		m.reach(jobSpooled, c.out.Backlog().Disk > 0 && c.mu.jobs.Len() > 0)
 		m.reach(tlsSpooled, c.out.Backlog().Disk > 0 && k.tls != nil)
+		m.reach(execThrottled, c.account.waits && c.account.input.isExec)
+		if tx := c.mu.spooledTx; tx != nil {
+			m.reach(multiSpooled, tx.queue.Usage().Disk > 0)
+			m.reach(multiStuck, tx.queue.Usage().Refused)
+		}
 		if in := c.mu.spooled; in != nil {
 			m.reach(inputLoaded, in.loading)
 			m.reach(inputStuck, in.isStuck())

@@ -42,6 +42,9 @@ const (
 	inputStuck      = "the disk takes no more of a connection's input"
 	endSpooled      = "a client ends behind spooled input"
 	pipelineSpooled = "input is spooled because its client reads no replies"
+	multiSpooled    = "an open transaction is on disk"
+	multiStuck      = "the disk takes no more of an open transaction"
+	execThrottled   = "the request budget delays an EXEC"
 	repliesSpooled  = "replies are on disk"
 	tlsSpooled      = "replies for TLS are on disk"
 	jobSpooled      = "replies are on disk while a job awaits its receipt"
@@ -50,6 +53,7 @@ const (
 var rareStates = []string{
 	staleRead, hangUpAwaited, readThrottled, goneWhileHeld, closeLingers, writeDelegated,
 	inputGranted, inputLoaded, inputStuck, endSpooled, pipelineSpooled, repliesSpooled, tlsSpooled, jobSpooled,
+	multiSpooled, multiStuck, execThrottled,
 }
 
 // TestConnectionModel runs the real loops, connections, outboxes and sessions over a fake kernel and engine. A seed
@@ -421,6 +425,8 @@ func (m *model) checkWait(k *modelClient) {
 		right = reads || awaitsClient
 	case moveSpool:
 		right = reads || awaitsClient
+	case moveAdmit:
+		right = awaitsClient || m.isRightlyUnadmitted(c)
 	case moveDiscard:
 		right = reads
 	case moveResume, moveSlice:
@@ -453,6 +459,14 @@ func (m *model) isRightlyThrottled(c *Conn) bool {
 		return true
 	}
 	return c.account.waits && (m.limitRaised || c.planFeedLocked() == moveWait)
+}
+
+// isRightlyUnadmitted is like isRightlyThrottled, for an EXEC.
+func (m *model) isRightlyUnadmitted(c *Conn) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	isLoading := func() bool { return c.mu.spooledTx != nil && c.mu.spooledTx.loading > 0 }
+	return isLoading() || c.account.waits && (m.limitRaised || c.planAdmissionLocked() == moveWait && !isLoading())
 }
 
 func (m *model) readLog(k *modelClient) string { return string(m.engine.run("GET", k.name).body) }

@@ -10,14 +10,15 @@ const (
 	moveUnspool                 // execute spooled input
 	moveDiscard                 // read, and drop the input: a close with unread input would reset the connection
 	moveResume                  // execute buffered input, or cancel a blocking command
+	moveAdmit                   // get the memory for the EXEC of a large transaction
 	moveSlice                   // request the next slice of a long reply
 	moveAwaitHangUp             // read nothing, but notice the client's end
 	moveWait                    // read nothing: backpressure
 	moveEnd
 )
 
-// facts are all that decides a connection's move, except the source and the admission of moveFeed. They are
-// collected anew for each decision, because any goroutine may change them once the connection's lock is released.
+// facts are all that decides a connection's move, except the source and the admission of moveFeed and moveAdmit.
+// They are collected anew for each decision, because any goroutine may change them once the connection's lock is released.
 type facts struct {
 	aborted    bool // the server has closed the connection
 	hungUp     bool // the client has closed its side
@@ -28,6 +29,7 @@ type facts struct {
 	sent     bool // those replies have left, or can't
 
 	full, runnable, multiRound, awaitsOthers bool // see resp.Session
+	awaitsAdmission                          bool // see resp.Session.CountBytesToAdmit
 
 	streaming   bool // a long reply needs its next slice
 	wantsOutput bool // the client has read most of the last one
@@ -70,6 +72,8 @@ func (f facts) next() move {
 		return f.wait()
 	case f.runnable:
 		return moveResume
+	case f.awaitsAdmission && !f.streaming: // or its turn would wait for its client
+		return moveAdmit
 	case f.awaitsOthers && takesInput && (f.holdsLittle || f.mayBuffer): // the client's end may be behind its input
 		return moveBuffer
 	case f.full, f.awaitsOthers, f.quitting, f.inputEnded:

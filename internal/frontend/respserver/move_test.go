@@ -7,6 +7,7 @@ func TestEveryMove(t *testing.T) {
 	all := []*bool{
 		&f.aborted, &f.hungUp, &f.inputEnded, &f.quitting, &f.closing, &f.sent, &f.full, &f.runnable, &f.multiRound,
 		&f.awaitsOthers, &f.streaming, &f.wantsOutput, &f.behind, &f.farBehind, &f.holdsLittle, &f.mayBuffer, &f.maySpool,
+		&f.awaitsAdmission,
 	}
 	for bits := range 1 << len(all) {
 		for i, fact := range all {
@@ -33,6 +34,8 @@ func TestEveryMove(t *testing.T) {
 		check("spooling is bounded", m == moveSpool && !f.maySpool)
 		check("a client that must send before it reads can do so", idles && !reads && f.behind && f.farBehind && f.maySpool && !f.inputEnded && !f.multiRound)
 		check("only unread replies delay ready work", idles && f.runnable && !f.closing && !f.behind && !f.streaming)
+		check("no turn begins behind a reply that waits for its client", m == moveAdmit && (f.streaming || f.behind && f.farBehind && !f.multiRound))
+		check("only unread replies delay an admission", m == moveAwaitHangUp && f.awaitsAdmission && !f.closing && !f.behind && !f.streaming)
 		check("nothing delays a cancellation", idles && f.awaitsOthers && f.runnable && !f.closing)
 		check("a wait for others notices the client's end", m == moveWait && f.awaitsOthers && !f.hungUp && !f.inputEnded)
 		check("a wait for replies notices the client's end", m == moveWait && f.full && !f.hungUp && !f.inputEnded)

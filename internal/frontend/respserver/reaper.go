@@ -42,7 +42,7 @@ func (c *Conn) checkIdle(now, timeout int64) {
 	if c.mu.session.Waiting() || c.out.Pending() > 0 || c.throttled.Load() || c.mu.jobs.Len() > 0 || c.mu.finished {
 		c.servedAt = now // waiting for a reply, reading it slowly, or starting a job is not idleness
 	}
-	if c.mu.finished || c.mu.spooled != nil || c.overflows.Load() {
+	if c.mu.finished || c.mu.spooled != nil || c.mu.spooledTx != nil || c.overflows.Load() {
 		c.socket.Wake() // no event reports that the kernel has sent the last reply, or that the spool is frozen
 	}
 	if idle >= shrinkAfter {

@@ -13,12 +13,12 @@ const exemptBytes = 16 << 10
 // requestBudget applies backpressure to requests. It limits the bytes received and not yet replied to, over
 // all connections. While the budget is exhausted, a connection that holds more than exemptBytes is read only
 // during a turn. A turn completes one command: a connection that awaits replies waits for those instead, or one
-// pipeline could take any amount of memory. The rest of the command first arrives in the spool (input_spool.go), so
-// that no turn waits for a client. There are two kinds of turns:
+// pipeline could take any amount of memory. The rest of the command first arrives in the spool (input_spool.go), and an
+// open transaction moves there (transaction_spool.go), so that no turn waits for a client. There are two kinds of turns:
 //
 //   - Commands that have arrived get grants, which add up to half of the configured limit.
 //   - One connection at a time has the overdraft, in the order of arrival. It serves a command of any size, and also
-//     input that can't arrive first: while the spool is full, or from a client that awaits each QUEUED.
+//     input that can't arrive first: while the spool is full, or before a login.
 type requestBudget struct {
 	configured int64
 	mu         struct {
@@ -45,7 +45,8 @@ type requestAccount struct {
 	granted     int64  // bytes
 }
 
-// requestUsage describes the requests that a connection holds. Up to exemptBytes, only spooling is set.
+// requestUsage describes the requests that a connection holds. Up to exemptBytes, only spooling is set, unless an
+// EXEC asks for more.
 type requestUsage struct {
 	bytes    int64
 	commands uint64 // that the connection has received completely
@@ -55,10 +56,11 @@ type requestUsage struct {
 
 // nextInput describes the input for which a connection needs memory.
 type nextInput struct {
-	awaitsReplies bool  // to earlier commands
-	arrived       int64 // bytes in the spool that complete its command or transaction; 0 if they don't
-	spools        bool  // the spool can take the rest
-	isStuck       bool  // it should, but is full or frozen
+	awaitsRouter bool  // replies or the spool will free the connection's memory
+	arrived      int64 // bytes in the spool that complete its command; 0 if they don't
+	isExec       bool  // the command is an EXEC, and arrived is the memory that its statements take at once
+	spools       bool  // the spool can take the rest
+	isStuck      bool  // it should, but is full or frozen
 }
 
 // accountQueue is a FIFO queue.
@@ -111,6 +113,13 @@ func (b *requestBudget) hasTurn(a *requestAccount) bool {
 	return b.hasTurnLocked(a)
 }
 
+// needsNoTurn reports whether a connection has no turn, and may read without one.
+func (b *requestBudget) needsNoTurn(a *requestAccount) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return !b.hasTurnLocked(a) && b.hasRoomLocked(a.usage.bytes)
+}
+
 // yield ends a connection's turn, or its wait for one.
 func (b *requestBudget) yield(a *requestAccount) {
 	b.mu.Lock()
@@ -124,19 +133,23 @@ func (b *requestBudget) yield(a *requestAccount) {
 func (b *requestBudget) mayRead(a *requestAccount, next nextInput) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !next.awaitsReplies {
+	if !next.awaitsRouter {
 		a.input = next
-		b.updateGrantLocked(a, next.arrived)
+		b.updateGrantLocked(a, next)
+	}
+	var atOnce int64
+	if next.isExec {
+		atOnce = next.arrived
 	}
 	switch {
-	case b.hasRoomLocked(a.usage.bytes): // its buffer may double
+	case b.hasRoomLocked(max(a.usage.bytes, atOnce)): // its buffer may double
 		b.stopWaitingLocked(a)
-		if next.awaitsReplies { // its pipeline may never drain
+		if next.awaitsRouter { // its pipeline may never drain
 			b.endTurnLocked(a)
 		}
 		return true
-	case next.awaitsReplies:
-	case b.mu.overdraft == a, a.granted > 0 && a.usage.bytes <= maxGrantFactor*a.granted:
+	case next.awaitsRouter:
+	case b.mu.overdraft == a, a.granted > 0 && a.usage.bytes+atOnce <= maxGrantFactor*a.granted:
 		b.stopWaitingLocked(a)
 		return true
 	case next.spools:
@@ -155,21 +168,21 @@ func (b *requestBudget) mayRead(a *requestAccount, next nextInput) bool {
 }
 
 // maxGrantFactor is how many times its grant a connection may hold: a buffer doubles, and a transaction copies from it.
-// One of short commands takes still more, and then needs the overdraft.
 const maxGrantFactor = 3
 
 // updateGrantLocked gives a grant to a connection whose command has arrived, and takes it from any other. A grant leaves
 // as much free as it takes, up to an eighth, so a short command need not wait for long ones. The limit of the grants is fixed,
 // because a lower one would take that headroom first.
-func (b *requestBudget) updateGrantLocked(a *requestAccount, arrived int64) {
-	claim, limit := a.usage.bytes+arrived, b.configured/2
-	fits := b.mu.granted+claim+min(claim, limit/8) <= limit
+func (b *requestBudget) updateGrantLocked(a *requestAccount, next nextInput) {
+	claim, limit := a.usage.bytes+next.arrived, b.configured/2
+	fits := b.mu.granted-a.granted+claim+min(claim, limit/8) <= limit
+	outgrowsGrant := next.isExec && a.granted > 0 && claim > a.granted
 	switch {
-	case arrived == 0:
+	case next.arrived == 0:
 		b.returnGrantLocked(a)
-	case !b.hasTurnLocked(a) && fits:
+	case fits && (!b.hasTurnLocked(a) || outgrowsGrant):
+		b.mu.granted += claim - a.granted
 		a.granted, a.turnCommand = claim, a.usage.commands
-		b.mu.granted += claim
 	}
 }
 
@@ -262,10 +275,12 @@ func (b *requestBudget) used() int64 {
 // chargeRequestsLocked sets the connection's charge to the request budget.
 func (c *Conn) chargeRequestsLocked() {
 	var now requestUsage
-	s := c.mu.session
-	if held := s.HeldBytes(); held > exemptBytes && !c.mu.detached { // less is not worth the budget's lock
+	s, queued := c.mu.session, c.countTransactionBytesLocked()
+	held := s.HeldBytes() - s.TransactionBytes() + queued
+	isCharged := held > exemptBytes || s.CountBytesToAdmit() > 0 // less is not worth the budget's lock
+	if isCharged && !c.mu.detached {
 		now = requestUsage{bytes: int64(held), commands: s.CommandsReceived()}
-		now.busy = s.CommandBytes() > 0 || s.TransactionBytes() > 0
+		now.busy = s.CommandBytes() > 0 || queued > 0
 	}
 	if in := c.mu.spooled; in != nil {
 		now.spooling = int64(in.queue.Usage().Memory)
@@ -282,12 +297,12 @@ func (c *Conn) awaitsRepliesLocked() bool {
 }
 
 // mustYieldLocked reports whether a connection's turn would wait for a client: for another one, which may need that turn,
-// or for its own to read. An open transaction keeps its turn, or any number of them could grow.
+// or for its own to read. An open transaction keeps its turn while it is in memory, or any number of them could grow.
 func (c *Conn) mustYieldLocked(f facts, m move) bool {
 	if c.mu.requestCharge.bytes == 0 {
 		return false
 	}
-	usesTurn := m == moveResume || c.awaitsRepliesLocked() || c.mu.session.TransactionBytes() > 0
+	usesTurn := m == moveResume || c.awaitsRepliesLocked() || c.countTransactionBytesLocked() > 0
 	return f.awaitsOthers || f.awaitsReader() && !usesTurn
 }
 

@@ -47,7 +47,7 @@ func TestOverdraftEndsWithItsCommand(t *testing.T) {
 	first, second := openAccount(&b, value), openAccount(&b, rest)
 	require.Equal(t, b.mayRead(&first.requestAccount, nextInput{}), true)
 	b.charge(&first.requestAccount, requestUsage{bytes: value + rest, commands: 1, busy: true})
-	require.Equal(t, b.mayRead(&first.requestAccount, nextInput{awaitsReplies: true}), false)
+	require.Equal(t, b.mayRead(&first.requestAccount, nextInput{awaitsRouter: true}), false)
 	require.Equal(t, b.mayRead(&second.requestAccount, nextInput{}), false)
 	b.charge(&first.requestAccount, requestUsage{bytes: rest, commands: 1})
 	require.Equal(t, second.woken, 1)
@@ -64,7 +64,7 @@ func TestSteadyPipelinePassesTheOverdraft(t *testing.T) {
 	b.charge(&steady.requestAccount, requestUsage{bytes: pipeline, commands: 1, busy: true})
 	b.charge(&other.requestAccount, requestUsage{})
 	require.Equal(t, b.mayRead(&large.requestAccount, nextInput{}), false)
-	require.Equal(t, b.mayRead(&steady.requestAccount, nextInput{awaitsReplies: true}), true)
+	require.Equal(t, b.mayRead(&steady.requestAccount, nextInput{awaitsRouter: true}), true)
 	require.Equal(t, b.mayRead(&large.requestAccount, nextInput{}), true)
 }
 

@@ -248,29 +248,75 @@ func TestPipelineBeyondTheSpoolEndsEarly(t *testing.T) {
 	require.Equal(t, e.Reason, reasonSpoolFull)
 }
 
-// While the spool works, a client may pause in a large transaction although another one waits for its memory.
-func TestPauseInTransactionLastsAMinute(t *testing.T) {
+// Clients that pause in large transactions hold no turn. Others, which await each QUEUED, run at any size.
+func TestOpenTransactionsDelayNoTransaction(t *testing.T) {
 	s, _, events := startSpoolingPort(t, spooldisk.New(1<<30))
 	openAccount(&s.requests, 8<<20)
-	paused, waiter, light, now := dial(t, s), dial(t, s), dial(t, s), monoMillis()
-	paused.send("MULTI\r\n" + encodeSet(1<<20))
-	paused.want("+OK", "+QUEUED")
-	waiter.send("MULTI\r\n" + encodeSet(1<<20))
-	require.Eventually(t, "the wait", func() bool {
-		holder, _ := s.requests.findObstacle()
-		return holder != nil
+	queue := func(k *testClient, commands, size int) {
+		k.expect("MULTI", "+OK")
+		for range commands {
+			k.send(encodeSet(size))
+			k.want("+QUEUED")
+		}
+	}
+	exec := func(k *testClient, commands int) {
+		k.expect("EXEC", append([]string{fmt.Sprint("*", commands)}, slices.Repeat([]string{"+OK"}, commands)...)...)
+	}
+	var paused []*testClient
+	for range 8 {
+		paused = append(paused, dial(t, s))
+		queue(paused[len(paused)-1], 3, 1<<20)
+	}
+	light, now := dial(t, s), monoMillis()
+	for size := 1000; size < 3<<20; size *= 2 {
+		queue(light, 3, size)
+		exec(light, 3)
+		checkStalls(s, &now, 10)
+	}
+	queue(light, 20_000, 10)
+	exec(light, 20_000)
+	require.Eventually(t, "the spool", func() bool { return s.requests.used() == 8<<20 })
+	for _, k := range paused[1:] {
+		exec(k, 3)
+	}
+	paused[0].expect("DISCARD", "+OK")
+	require.Eventually(t, "an empty spool", func() bool { return s.Stats().SpoolBytes == 0 })
+	require.Equal(t, len(events), 0)
+}
+
+// Without a spool, only the transaction with the overdraft outgrows the budget.
+func TestOpenTransactionsStayBoundedOnAFullDisk(t *testing.T) {
+	const clients, commands, size = 10, 40, 100_000
+	s, _, _ := startSpoolingPort(t, spooldisk.New(0))
+	openAccount(&s.requests, 8<<20)
+	for range clients {
+		k := dial(t, s)
+		go func() { _, _ = io.WriteString(k.conn, "MULTI\r\n"+strings.Repeat(encodeSet(size), commands)) }()
+	}
+	require.Eventually(t, "the end of all progress", func() bool {
+		s.requests.mu.Lock()
+		defer s.requests.mu.Unlock()
+		holder := s.requests.mu.overdraft
+		return len(s.requests.mu.next) == clients-1 && holder.usage.commands == 1+commands
 	})
-	s.ShareMemory(-1 << 30)
-	light.send(encodeSet(2 << 20))
-	light.want("+OK")
-	checkStalls(s, &now, 55)
-	require.Equal(t, s.ConnCount()-countAborted(s), 3)
-	require.Eventually(t, "the stall timeout", func() bool {
-		checkStalls(s, &now, 1)
-		return len(events) > 0
-	})
-	wantClosed(t, events, reasonStalled+reasonPressure)
-	waiter.want("+OK", "+QUEUED")
+	if used := s.requests.used() - 8<<20; used > commands*size+clients*(1<<19+size) {
+		t.Errorf("the transactions take %d bytes", used)
+	}
+}
+
+func TestUnreadableTransactionRunsNoCommand(t *testing.T) {
+	disk := spooldisk.New(1 << 30)
+	s, _, events := startSpoolingPort(t, disk)
+	openAccount(&s.requests, 8<<20)
+	k := dial(t, s)
+	k.send("MULTI\r\nINCR n\r\n" + encodeSet(1<<20))
+	k.want("+OK", "+QUEUED", "+QUEUED")
+	require.Eventually(t, "the spool", func() bool { return s.requests.used() == 8<<20 })
+	disk.Corrupts.Store(true)
+	k.send("INCR n\r\nEXEC\r\n")
+	require.Equal(t, (<-events).Kind, EventSpoolFailed)
+	wantClosed(t, events, reasonSpoolFailed)
+	dial(t, s).expect("INCR n", ":1")
 }
 
 // The spool takes no input before a login, so such a client has only a second once another waits for its memory.
@@ -285,7 +331,7 @@ func TestPauseBeforeLoginLastsASecond(t *testing.T) {
 		defer s.requests.mu.Unlock()
 		return s.requests.mu.overdraft != nil
 	})
-	waiter.send("MULTI\r\n" + encodeSet(1<<20))
+	waiter.send(encodeSet(4 << 20)) // which exceeds the grants
 	require.Eventually(t, "the wait", func() bool {
 		holder, _ := s.requests.findObstacle()
 		return holder != nil
@@ -293,5 +339,5 @@ func TestPauseBeforeLoginLastsASecond(t *testing.T) {
 	checkStalls(s, &now, 30)
 	require.Equal(t, s.Stats().Opened-int64(s.ConnCount()-countAborted(s)), 1)
 	wantClosed(t, events, reasonStalled+reasonPressure)
-	waiter.want("+OK", "+QUEUED")
+	waiter.want("+OK")
 }

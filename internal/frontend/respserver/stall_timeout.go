@@ -14,9 +14,8 @@ import (
 
 // progress tracks a client's progress. Server.stalls guards it.
 type progress struct {
-	goal       int64 // total bytes transferred that count as progress; 0 = none is required
-	queuedGoal int64 // memory of the open transaction that also counts; it far exceeds the bytes sent
-	since      int64 // time of the last progress, in milliseconds since monoOrigin
+	goal  int64 // total bytes transferred that count as progress; 0 = none is required
+	since int64 // time of the last progress, in milliseconds since monoOrigin
 
 	moved, movedAt int64 // total bytes transferred, and the time of their last change; 0 = no progress is required
 	proxyAcked     int64 // see noteProxyReport
@@ -106,8 +105,7 @@ func (c *Conn) measureStall(now int64) (st stall) {
 	} else if c.mu.finished {
 		unread += c.socket.UnsentBytes()
 	}
-	queued := int64(c.mu.session.TransactionBytes())
-	st.inTransaction = unread == 0 && !unsent && queued > 0 && !c.awaitsRouterLocked()
+	st.inTransaction = unread == 0 && !unsent && c.countTransactionBytesLocked() > 0 && !c.awaitsRouterLocked()
 	st.requests, st.lacksLogin = c.mu.requestCharge.bytes, !c.mu.session.IsAuthenticated()
 	if st.replies = c.unreadRepliesLocked(); st.replies <= exemptBytes {
 		st.replies = 0
@@ -129,10 +127,10 @@ func (c *Conn) measureStall(now int64) (st stall) {
 	if moved != c.progress.moved {
 		c.progress.moved, c.progress.movedAt = moved, now
 	}
-	if c.progress.goal == 0 || moved >= c.progress.goal || queued >= c.progress.queuedGoal {
+	if c.progress.goal == 0 || moved >= c.progress.goal {
 		inMemory := max(0, unread-c.out.Backlog().Disk)
 		more := 1 + (int64(inMemory)+st.requests)/progressDivisor
-		c.progress.goal, c.progress.queuedGoal, c.progress.since = moved+more, queued+more, now
+		c.progress.goal, c.progress.since = moved+more, now
 	}
 	st.millis = now - max(c.progress.since, c.resumed.Load())
 	return st

@@ -119,7 +119,7 @@ func TestSubscribersThatDoNotRead(t *testing.T) {
 	}
 }
 
-// Under memory pressure, a client may keep a large transaction open only while it adds to it.
+// Without a spool and under memory pressure, a client may keep a large transaction open only while it adds to it.
 func TestOpenTransactionUnderPressure(t *testing.T) {
 	events := make(chan Event, 10)
 	s, _ := startPort(t, func(c *Config) {
@@ -131,7 +131,7 @@ func TestOpenTransactionUnderPressure(t *testing.T) {
 	k.expect("MULTI", "+OK")
 	holder := s.connections()[0]
 	survives := func(commands int, millis int64) bool {
-		k.send(strings.Repeat("INCR n\r\n", commands))
+		k.send(strings.Repeat(encodeCommand("INCR", strings.Repeat("n", 100)), commands))
 		for range commands {
 			k.want("+QUEUED")
 		}

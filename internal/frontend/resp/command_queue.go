@@ -1,0 +1,103 @@
+package resp
+
+import (
+	"bytes"
+	"iter"
+
+	"github.com/distributedstorage/ds/internal/command/spec"
+)
+
+// commandQueue holds the commands of an open transaction as the client has sent them. Bytes take a tenth of the
+// memory of a short command's statement, and the session's owner can move them to a disk until EXEC.
+type commandQueue struct {
+	chunks [][]byte // each has whole commands
+	bytes  int      // in chunks
+	taken  int      // earlier chunks, which the session's owner has
+
+	commands, words int
+}
+
+// maxPackedChunk is the length up to which commands share a chunk. A long value must have its own, which the core
+// may keep.
+const maxPackedChunk = 4 << 10
+
+// firstChunkBytes holds a usual transaction.
+const firstChunkBytes = 256
+
+// add queues the current command.
+func (q *commandQueue) add(c *call) {
+	q.bytes += len(c.input)
+	q.commands++
+	q.words += len(c.argv)
+	if q.chunks == nil && len(c.input) < firstChunkBytes {
+		q.chunks = [][]byte{make([]byte, 0, firstChunkBytes)}
+	}
+	switch last := len(q.chunks) - 1; {
+	case c.ownsInput:
+		q.chunks = append(q.chunks, c.input)
+	case last >= 0 && len(q.chunks[last])+len(c.input) <= maxPackedChunk:
+		q.chunks[last] = append(q.chunks[last], c.input...)
+	default:
+		q.chunks = append(q.chunks, bytes.Clone(c.input))
+	}
+}
+
+// parse returns the commands, whose words point into the chunks. No chunk may be taken.
+func (q *commandQueue) parse(limits *Limits) iter.Seq2[*commandSpec, [][]byte] {
+	return func(yield func(*commandSpec, [][]byte) bool) {
+		p, words := parser{limits: limits}, make([][]byte, 0, q.words)
+		names := spec.Names{Renamed: limits.Renamed} // a module may have been hidden since
+		for _, chunk := range q.chunks {
+			for ; len(chunk) > 0; p.reset() {
+				p.next(chunk, true)
+				argv := p.arguments(chunk, words)
+				chunk, words = chunk[p.pos:], argv[len(argv):]
+				if !yield(bindingOf(names.Lookup(argv)), argv[:len(argv):len(argv)]) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// TransactionBytes returns the part of HeldBytes that an open transaction uses. It is 0 for a small one,
+// which a client may keep open for as long as it likes.
+func (s *Session) TransactionBytes() int {
+	tx := &s.dispatcher.handlers.transaction.tx
+	held := tx.queue.bytes
+	if tx.isAdmitted {
+		held = tx.memory
+	}
+	return max(0, held-smallTransaction)
+}
+
+// TakeChunks removes the commands of an open transaction from the session, unless its EXEC was admitted. The caller
+// must return the chunks with Admit, or drop them once HasTakenChunks is false.
+func (s *Session) TakeChunks() (chunks [][]byte) {
+	if tx := &s.dispatcher.handlers.transaction.tx; !tx.isAdmitted {
+		q := &tx.queue
+		chunks, q.chunks, q.bytes = q.chunks, nil, 0
+		q.taken += len(chunks)
+	}
+	return chunks
+}
+
+// HasTakenChunks reports whether the session needs the results of TakeChunks.
+func (s *Session) HasTakenChunks() bool { return s.dispatcher.handlers.transaction.tx.queue.taken > 0 }
+
+// CountBytesToAdmit returns what TransactionBytes will be after Admit, if the EXEC of a large transaction waits for
+// that call. Otherwise it returns 0.
+func (s *Session) CountBytesToAdmit() int {
+	d := &s.dispatcher
+	if d.wait != waitAdmission || !d.stillWaiting() || s.client.quitting {
+		return 0
+	}
+	return d.handlers.transaction.tx.memory - smallTransaction
+}
+
+// Admit makes a waiting EXEC runnable. taken has all results of TakeChunks since MULTI, in order.
+func (s *Session) Admit(taken [][]byte) {
+	tx := &s.dispatcher.handlers.transaction.tx
+	tx.queue.chunks, tx.queue.taken = append(taken, tx.queue.chunks...), 0
+	tx.isAdmitted = true
+}

@@ -126,7 +126,7 @@ func (c *Conn) describeInputLocked() nextInput {
 	isMoving, isStuck := c.inspectSpooledTransactionLocked()
 	next := nextInput{awaitsRouter: c.awaitsRepliesLocked() || isMoving, isStuck: isStuck}
 	switch {
-	case isStuck: // its transaction stays in memory, and may grow only with the overdraft
+	case isStuck: // its transaction stays in memory, and may grow only during a turn
 	case in == nil:
 		next.spools = s.IsAuthenticated()
 	case in.awaitsClient():

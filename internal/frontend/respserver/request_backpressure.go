@@ -170,14 +170,16 @@ func (b *requestBudget) mayRead(a *requestAccount, next nextInput) bool {
 // maxGrantFactor is how many times its grant a connection may hold: a buffer doubles, and a transaction copies from it.
 const maxGrantFactor = 3
 
-// updateGrantLocked gives a grant to a connection whose command has arrived, and takes it from any other. A grant leaves
-// as much free as it takes, up to an eighth, so a short command need not wait for long ones. The limit of the grants is fixed,
-// because a lower one would take that headroom first.
+// updateGrantLocked gives a grant to a connection whose command has arrived, and takes it from any other, unless
+// the spool has left its transaction in memory. A grant leaves as much free as it takes, up to an eighth, so a short
+// command need not wait for long ones. The limit of the grants is fixed, because a lower one would take that
+// headroom first.
 func (b *requestBudget) updateGrantLocked(a *requestAccount, next nextInput) {
 	claim, limit := a.usage.bytes+next.arrived, b.configured/2
 	fits := b.mu.granted-a.granted+claim+min(claim, limit/8) <= limit
 	outgrowsGrant := next.isExec && a.granted > 0 && claim > a.granted
 	switch {
+	case next.arrived == 0 && next.isStuck:
 	case next.arrived == 0:
 		b.returnGrantLocked(a)
 	case fits && (!b.hasTurnLocked(a) || outgrowsGrant):

@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -301,6 +302,64 @@ func TestOpenTransactionsStayBoundedOnAFullDisk(t *testing.T) {
 	})
 	if used := s.requests.used() - 8<<20; used > commands*size+clients*(1<<19+size) {
 		t.Errorf("the transactions take %d bytes", used)
+	}
+}
+
+// The disk fails when commands have arrived on it. Their transactions keep the grants, or all would end up in memory.
+func TestTransactionsStayBoundedWhenTheDiskFails(t *testing.T) {
+	const clients, size = 20, 1 << 20
+	var fails atomic.Bool
+	disk := spooldisk.New(1 << 30)
+	disk.BeforeWrite = func() error {
+		if fails.Load() {
+			return syscall.EIO
+		}
+		return nil
+	}
+	s, _ := startPort(t, func(c *Config) {
+		disableReaper(c)
+		c.Settings.RequestBytes, c.SpoolDisk = 8<<20, disk
+	})
+	openAccount(&s.requests, 8<<20)
+	holdsForAll := func(holds func(*Conn) bool) bool {
+		return !slices.ContainsFunc(s.connections(), func(c *Conn) bool {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			return !holds(c)
+		})
+	}
+	upload := strings.TrimSuffix(encodeSet(size), "\r\n")
+	var uploaders []*testClient
+	for range clients {
+		k := dial(t, s)
+		k.expect("MULTI", "+OK")
+		k.send(upload)
+		uploaders = append(uploaders, k)
+	}
+	require.Eventually(t, "the spool", func() bool {
+		return holdsForAll(func(c *Conn) bool {
+			return c.received.Load() > int64(len(upload)) && c.mu.spooled.queue.Usage().Memory == 0
+		})
+	})
+	fails.Store(true)
+	for _, k := range uploaders {
+		k.send("\r\n")
+	}
+	require.Eventually(t, "the end of all progress", func() bool {
+		return holdsForAll(func(c *Conn) bool {
+			_, isStuck := c.inspectSpooledTransactionLocked()
+			s.requests.mu.Lock()
+			defer s.requests.mu.Unlock()
+			return c.account.awaitsOverdraft || isStuck && c.account.input.isStuck
+		})
+	})
+	if used := s.requests.used() - 8<<20; used > 4<<20+size+clients*(128<<10) {
+		t.Errorf("the transactions take %d bytes", used)
+	}
+	fails.Store(false)
+	for _, k := range uploaders {
+		k.want("+QUEUED")
+		k.expect("EXEC", "*1", "+OK")
 	}
 }
 

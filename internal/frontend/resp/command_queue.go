@@ -88,11 +88,11 @@ func (s *Session) HasTakenChunks() bool { return s.dispatcher.handlers.transacti
 // CountBytesToAdmit returns what TransactionBytes will be after Admit, if the EXEC of a large transaction waits for
 // that call. Otherwise it returns 0.
 func (s *Session) CountBytesToAdmit() int {
-	d := &s.dispatcher
-	if d.wait != waitAdmission || !d.stillWaiting() || s.client.quitting {
+	tx := &s.dispatcher.handlers.transaction.tx
+	if s.dispatcher.wait != waitAdmission || !tx.needsAdmission() || s.client.quitting {
 		return 0
 	}
-	return d.handlers.transaction.tx.memory - smallTransaction
+	return tx.memory - smallTransaction
 }
 
 // Admit makes a waiting EXEC runnable. taken has all results of TakeChunks since MULTI, in order.

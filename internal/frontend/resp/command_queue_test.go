@@ -60,6 +60,34 @@ func TestEndOfTransactionDropsTakenChunks(t *testing.T) {
 	}
 }
 
+// A pause delays the admission of the transactions that it holds, also if it begins after their EXEC.
+func TestPausedExecAsksForNoMemory(t *testing.T) {
+	large := strings.Repeat("v", 2*smallTransaction)
+	for _, c := range []struct {
+		words             []string
+		pausesAll, isHeld bool
+	}{
+		{[]string{"SET", "k", large}, false, true},
+		{[]string{"EVAL", "return 1", "0", large}, false, true},
+		{[]string{"EVAL_RO", "return 1", "0", large}, false, false},
+		{[]string{"ECHO", large}, false, false},
+		{[]string{"ECHO", large}, true, true},
+	} {
+		r := newRig(nil)
+		r.call("MULTI")
+		r.call(c.words...)
+		r.s.Feed(encodeCommand("EXEC"), nil)
+		r.host.Pause(100, c.pausesAll)
+		require.Equal(t, r.s.Runnable(), c.isHeld)
+		r.s.Resume(nil)
+		require.Equal(t, r.s.AwaitsOthers(), c.isHeld)
+		require.Equal(t, r.s.CountBytesToAdmit() == 0, c.isHeld)
+		r.host.Unpause()
+		r.resume()
+		require.Equal(t, strings.HasPrefix(r.takeOutput(), "*1\r\n"), true)
+	}
+}
+
 func TestQueuedCommandKeepsItsNewName(t *testing.T) {
 	r := newRig(func(l *Limits) { l.Renamed = spec.Renamed{"incr": "", "raise": "incr"} })
 	expect(t, r.transact("RAISE n", "RAISE n"), "*2 :1 :2")

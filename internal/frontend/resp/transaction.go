@@ -50,7 +50,7 @@ type transaction struct {
 	isAdmitted bool         // the session's owner has that memory
 
 	commands []queuedCommand
-	writes   bool      // some command may write; see queuedCommand.writes
+	writes   bool      // some command may write; see queuedCommand.writes. Only build reads the flags of scripts.
 	host     *stepHost // shared by its statements; nil until one needs it
 }
 
@@ -60,6 +60,14 @@ func (t *transaction) reset() { *t = transaction{} }
 // needsAdmission reports whether EXEC must wait for Session.Admit.
 func (t *transaction) needsAdmission() bool {
 	return !t.isAdmitted && (t.memory > smallTransaction || t.queue.taken > 0)
+}
+
+// findPause returns the kind of pause among the checks that delays EXEC, or 0.
+func (t *transaction) findPause(checks Checks) Checks {
+	if checks&CheckPauseAll == 0 && t.writes {
+		return checks & CheckPauseWrites
+	}
+	return checks & CheckPauseAll
 }
 
 // reject fails the command and, if a transaction is open, makes its EXEC abort.
@@ -173,6 +181,7 @@ func (h *transactionHandler) add(c *call) string {
 		return transactionLimitText(limit)
 	}
 	m.swaps = c.cmd.inMulti == swapsDBs
+	m.writes = m.writes || c.cmd.Writes() || c.cmd.script && !c.cmd.Is(spec.ReadOnly)
 	m.queue.add(c)
 	return ""
 }
@@ -183,7 +192,7 @@ func (h *transactionHandler) build(client *clientState) {
 	if m.queue.commands == 0 {
 		return
 	}
-	m.commands = step.Grow(m.commands, m.queue.commands)
+	m.commands, m.writes = step.Grow(m.commands, m.queue.commands), false
 	for cmd, argv := range m.queue.parse(client.limits) {
 		it := queuedCommand{cmd: cmd, argv: argv}
 		db = h.bind(client, &it, db)

@@ -363,6 +363,31 @@ func TestTransactionsStayBoundedWhenTheDiskFails(t *testing.T) {
 	}
 }
 
+// A paused EXEC has no turn, so any number of transactions would return to memory.
+func TestPausedTransactionsStayInTheSpool(t *testing.T) {
+	s, _, _ := startSpoolingPort(t, spooldisk.New(1<<30))
+	openAccount(&s.requests, 8<<20)
+	var clients []*testClient
+	for range 10 {
+		k := dial(t, s)
+		k.send("MULTI\r\n" + encodeSet(1<<20))
+		k.want("+OK", "+QUEUED")
+		clients = append(clients, k)
+	}
+	require.Eventually(t, "the spool", func() bool { return s.requests.used() == 8<<20 })
+	admin := dial(t, s)
+	admin.expect("CLIENT PAUSE 1000000 WRITE", "+OK")
+	for _, k := range clients {
+		k.send("EXEC\r\n")
+	}
+	require.Eventually(t, "the pause", func() bool { return s.pausedClients() == int64(len(clients)) })
+	require.Equal(t, s.requests.used(), 8<<20)
+	admin.expect("CLIENT UNPAUSE", "+OK")
+	for _, k := range clients {
+		k.want("*1", "+OK")
+	}
+}
+
 func TestUnreadableTransactionRunsNoCommand(t *testing.T) {
 	disk := spooldisk.New(1 << 30)
 	s, _, events := startSpoolingPort(t, disk)

@@ -458,6 +458,10 @@ func (m *model) isRightlyThrottled(c *Conn) bool {
 	if in := c.mu.spooled; in != nil && in.isFull.Load() && !in.queue.Usage().Refused {
 		return true
 	}
+	_, isStuck := c.inspectSpooledTransactionLocked()
+	if isStuck && m.disk == diskFrozen && m.reapedAt != m.countProgress() {
+		return c.account.waits // the reaper has yet to find the disk frozen
+	}
 	return c.account.waits && (m.limitRaised || c.planFeedLocked() == moveWait)
 }
 

@@ -76,7 +76,8 @@ func (c *Conn) settleSpoolLocked() {
 	if in == nil {
 		return
 	}
-	if c.mu.session.Quitting() {
+	isCutShort := in.ended && in.framer.CountRest() == 0 && in.framer.ExpectsMore()
+	if c.mu.session.Quitting() || isCutShort {
 		c.closeSpoolLocked()
 		return
 	}

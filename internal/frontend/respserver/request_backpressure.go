@@ -177,7 +177,7 @@ const maxGrantFactor = 3
 func (b *requestBudget) updateGrantLocked(a *requestAccount, next nextInput) {
 	claim, limit := a.usage.bytes+next.arrived, b.configured/2
 	fits := b.mu.granted-a.granted+claim+min(claim, limit/8) <= limit
-	outgrowsGrant := next.isExec && a.granted > 0 && claim > a.granted
+	outgrowsGrant := next.isExec && b.mu.overdraft != a && claim > a.granted
 	switch {
 	case next.arrived == 0 && next.isStuck:
 	case next.arrived == 0:

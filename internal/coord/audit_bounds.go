@@ -33,7 +33,7 @@ func (c *Core) AuditBounds() error {
 	if n := c.base.Config.MaxOperations + repairs + c.work.Commits.Pending; c.work.Ops.Live > n && c.work.Ops.Live-c.tallyOperations().locks > n {
 		return fmt.Errorf("%d operations in progress, the limits are %d for clients and %d for repairs", c.work.Ops.Live, c.base.Config.MaxOperations, repairs)
 	}
-	if limit := rounds.WithReserve(c.base.Config.TxnBytes); c.work.TxnBytes > limit {
+	if limit := rounds.WithReserve(c.base.Config.TxnBytes + c.base.Config.MaxTxnLoan); c.work.TxnBytes > limit {
 		return fmt.Errorf("transactions use %d bytes, the limit is %d", c.work.TxnBytes, limit)
 	}
 	if err := c.auditMediumValues(); err != nil {

@@ -17,6 +17,8 @@ import (
 //
 // While the indexer runs, all that it may use is taken from the total. Its present use would be too little, because
 // a query can raise that faster than the budgets are returned.
+//
+// In one container, transactions also borrow the memory that the keys leave free. The loan raises no other budget.
 
 // recordCacheBytes returns the memory of the record cache and its filters, which never shrink.
 func recordCacheBytes(cfg *step.Config) int64 { return cfg.HotBytes + cfg.HotBytes/2 }
@@ -36,14 +38,17 @@ func totalBytes(cfg *step.Config) int64 {
 	return max(cfg.TotalBytes, guaranteedBytes(cfg)+largest)
 }
 
+// CountExcessBytes returns the memory that the budgets may use beyond Config.TotalBytes, because one was raised.
+func CountExcessBytes(cfg *step.Config) int64 { return totalBytes(cfg) - cfg.TotalBytes }
+
 // txnValueCopies is how often a value is in the memory of a transaction that replaces it and returns the old one.
 const txnValueCopies = 8
 
-// countTxnRoom returns the memory that transactions and the request table share. The indexer leaves them enough for
-// the largest value, so that an index makes no value unwritable.
-func countTxnRoom(cfg *step.Config, indexerBytes int64) int64 {
+// countTxnRoom returns the memory that transactions and the request table share, while others take takenBytes,
+// which may be negative. They keep enough for the largest value, so that an index makes no value unwritable.
+func countTxnRoom(cfg *step.Config, takenBytes int64) int64 {
 	room := totalBytes(cfg) - guaranteedBytes(cfg)
-	return max(room-indexerBytes, min(room, txnValueCopies*cfg.MaxValue))
+	return max(room-takenBytes, min(room, txnValueCopies*cfg.MaxValue))
 }
 
 // shareMemory lowers each budget to what the others leave of the total, or raises it again.
@@ -68,8 +73,9 @@ func (c *Core) shareMemory() {
 	w.Memory.Share(free)
 	w.ShareDeliveryBudget(free)
 	w.Medium.Share(free / rounds.MediumCopies)
-	txnRoom := countTxnRoom(cfg, e.IndexerBytes)
-	w.TxnCeded = cfg.TxnBytes - step.ShareOf(cfg.TxnBytes, 0, txnRoom)
-	w.TxnWithheld = cfg.TxnBytes - step.ShareOf(cfg.TxnBytes, 0, txnRoom-table)
+	w.TxnLoan = max(0, min(cfg.MaxTxnLoan, e.SpareBytes-e.IndexerBytes))
+	txnBudget, txnRoom := w.TxnBudget(), countTxnRoom(cfg, e.IndexerBytes-e.SpareBytes)
+	w.TxnCeded = txnBudget - step.ShareOf(txnBudget, 0, txnRoom)
+	w.TxnWithheld = txnBudget - step.ShareOf(txnBudget, 0, txnRoom-table)
 	e.FreeBytes = free
 }

@@ -123,3 +123,39 @@ func TestTransactionBesideIndexer(t *testing.T) {
 		require.Equal(t, strings.Contains(r.e.Replies[0].Text, "--search-memory"), wantRefusal)
 	}
 }
+
+// TestTransactionBorrowsSpareMemory runs a transaction that needs about 3 MiB, with a budget of 1 MiB.
+func TestTransactionBorrowsSpareMemory(t *testing.T) {
+	value := make([]byte, 1<<20)
+	long := &command.Command{Run: func(*command.Record, *command.Args, *command.Env) command.Reply {
+		return command.Reply{Kind: command.Bulk, Bytes: value}
+	}}
+	p := step.Statement{Cmd: long, Keys: [][]byte{[]byte("k")}, DBs: []kv.DB{0}, Args: []command.Args{{}}}
+	for name, c := range map[string]struct {
+		maxLoan, spare, indexer, budget int64 // in MiB
+	}{
+		"no keys":                    {8, 8, 0, 9},
+		"some keys":                  {8, 4, 0, 5},
+		"full of keys":               {8, 0, 0, 1},
+		"explicit budget":            {0, 8, 0, 1},
+		"the indexer takes a part":   {8, 8, 4, 5},
+		"the indexer takes it all":   {8, 8, 8, 1},
+		"more than the loan's limit": {4, 8, 0, 5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, wire.DurabilityAlways)
+			cfg := &r.core.base.Config
+			cfg.TotalBytes, cfg.TxnBytes, cfg.TableBudget = 1, 1<<20, 1<<20
+			cfg.LargeBytes, cfg.Trees.CacheBytes, cfg.MaxTxnLoan = 256<<10, 1<<20, c.maxLoan<<20
+			r.e.SpareBytes, r.e.IndexerBytes = c.spare<<20, c.indexer<<20
+			r.step(step.Input{Kind: step.InRequest, Op: step.OpExec, Conn: 99, Statements: []step.Statement{p}})
+			for i := 0; i < 3 && len(r.e.Replies) == 0; i++ {
+				r.step(r.responses()...)
+			}
+			require.Equal(t, r.core.work.TxnBudget()>>20, c.budget)
+			require.Equal(t, len(r.e.Replies), 1)
+			require.Equal(t, r.e.Replies[0].Fault, fault.OK)
+			require.Equal(t, strings.Contains(r.e.Replies[0].Text, "--transaction-budget"), c.budget == 1)
+		})
+	}
+}

@@ -110,6 +110,8 @@ func (c *Txns) Tick() {
 			if l.usedMicros += 1000 * millis / max(1, sharing); limit > 0 && l.usedMicros >= 1000*limit {
 				c.Event(step.Event{Kind: step.EventScriptTimedOut, N: now - l.startedAt})
 				c.abort(t, fault.OK, fmt.Sprintf("ERR the script exceeded the limit of %d ms (--script-time); nothing was done", limit))
+			} else if t.memory.charged > WithReserve(c.Work.TxnBudget()) { // new keys need what it has borrowed
+				c.abort(t, fault.OK, c.reportOverBudget())
 			}
 		}
 		c.releaseWrongGuesses(t)

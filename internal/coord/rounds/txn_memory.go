@@ -9,7 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
-// All transactions share one memory budget, Config.TxnBytes. A transaction that needs more than the whole of
+// All transactions share one memory budget, Work.TxnBudget. A transaction that needs more than the whole of
 // it is refused. Small ones have a reserve beyond it, so that large ones never delay them.
 //
 // A run that grows large waits for a grant of memory (txn_grants.go). Unlike a holder of Work.Memory, it
@@ -39,7 +39,7 @@ const (
 
 // txnMemory is the memory of one transaction, in bytes.
 type txnMemory struct {
-	limit int64 // Config.TxnBytes
+	limit int64 // Work.TxnBudget at its arrival
 
 	locks  int64 // and the arguments of its statements
 	values int64 // that were read
@@ -72,6 +72,9 @@ func (m *txnMemory) forgetKey(h *LockedKey) {
 func (m *txnMemory) setValue(h *LockedKey, value []byte) {
 	m.values, h.read = m.values+int64(len(value))-h.read, int64(len(value))
 }
+
+// TxnBudget returns the bytes that all transactions may use now, without the reserve.
+func (c *Work) TxnBudget() int64 { return c.Config.TxnBytes + c.TxnLoan }
 
 // WithReserve returns the most memory that all transactions use with this budget.
 func WithReserve(budget int64) int64 { return budget + budget/reserveShare }
@@ -176,9 +179,11 @@ func (c *Txns) reportOverBudget() string {
 	setting := "--transaction-budget"
 	if c.Work.TxnCeded > 0 {
 		setting += ", lowered for --search-memory"
+	} else if c.Config.MaxTxnLoan > 0 {
+		setting += ", which follows the container's free memory"
 	}
 	return fmt.Sprintf("ERR the command, script or transaction needs more than %d bytes of memory (%s); nothing was done",
-		c.Config.TxnBytes-c.Work.TxnCeded, setting)
+		c.Work.TxnBudget()-c.Work.TxnCeded, setting)
 }
 
 // budgetPerWrite is how much of the budget a transaction above Config.TxnWrites needs for each changed key.

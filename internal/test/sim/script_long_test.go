@@ -100,6 +100,22 @@ func TestScriptsShareTheTimeLimit(t *testing.T) {
 	s.requireIdle()
 }
 
+// TestScriptReturnsItsLoan checks that a script does not keep the memory that new keys need.
+func TestScriptReturnsItsLoan(t *testing.T) {
+	s := newHarness(t, func(c *step.Config) { c.TotalBytes, c.TxnBytes, c.MaxTxnLoan = 1<<30, 1<<20, 16<<20 })
+	s.SpareBytes = 16 << 20
+	large := s.start("eval a : local held = string.rep('x', 4e6) redis.call('incr', KEYS[1]) while true do end")
+	s.Pass(200)
+	s.SpareBytes = 12 << 20
+	s.Pass(200)
+	s.wantAnswers("", large)
+	s.SpareBytes = 0
+	s.Pass(200)
+	s.wantAnswers("--transaction-budget", large)
+	s.want("0", "exists a")
+	s.requireIdle()
+}
+
 // countedScript counts the commands of all runs of a script, and those that had to wait for a server.
 type countedScript struct {
 	command.Script

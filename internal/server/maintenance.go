@@ -31,11 +31,23 @@ func (s *Server) maintenanceLoop(ctx context.Context) {
 		s.storeMu.Unlock()
 		handled := s.metrics.handled.Load()
 		if rest := maintenanceDelay(left, took, handled-before); rest > 0 {
-			sleep(ctx, rest)
+			select {
+			case <-time.After(rest):
+			case <-s.wake:
+			case <-ctx.Done():
+			}
 		} else {
 			runtime.Gosched()
 		}
 		before = handled
+	}
+}
+
+// WakeMaintenance makes the server call Config.Share without delay, and shrink its value cache. It does not block.
+func (s *Server) WakeMaintenance() {
+	select {
+	case s.wake <- struct{}{}:
+	default:
 	}
 }
 

@@ -1,10 +1,14 @@
 package server
 
 import (
+	"context"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // Cache warm-up yields to requests. Freeing disk space does not.
@@ -26,4 +30,29 @@ func TestMaintenanceDelay(t *testing.T) {
 			t.Errorf("%+v: got delay %v", c, rest)
 		}
 	}
+}
+
+// idleStore counts the calls of Maintain.
+type idleStore struct {
+	replica.Store
+	calls atomic.Int64
+}
+
+func (s *idleStore) Maintain() replica.Maintenance {
+	s.calls.Add(1)
+	return replica.NoMaintenance
+}
+
+func TestWakeMaintenance(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		s, store := New(Config{}), &idleStore{}
+		s.store = store
+		go s.maintenanceLoop(ctx)
+		synctest.Wait()
+		s.WakeMaintenance()
+		synctest.Wait()
+		require.Equal(t, store.calls.Load(), 2)
+	})
 }

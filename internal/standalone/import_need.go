@@ -1,16 +1,9 @@
 package standalone
 
 import (
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"strconv"
 
 	"github.com/distributedstorage/ds/internal/kv/placement"
-	"github.com/distributedstorage/ds/internal/ops/config"
-	"github.com/distributedstorage/ds/internal/standalone/volume"
-	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
 const (
@@ -50,36 +43,4 @@ func (n importNeed) refuse(m memoryPlan, cause string) error {
 		enough += step
 	}
 	return fmt.Errorf("%s, for which %d MiB of memory are too little: raise the memory limit to %d MiB", cause, m>>20, enough>>20)
-}
-
-// manyKeysFile marks a store that needs memoryPlan.raisedKeyBytes. It has the bytes of the imported keys.
-const manyKeysFile = "many-keys"
-
-// markManyKeys creates that file, unless the keys can grow by a quarter within their usual share.
-// keptBytes is the part of keyBytes that was not evicted.
-func (n importNeed) markManyKeys(dir string, m memoryPlan, keptBytes int64) error {
-	hasRoom := n.keyBytes+n.keyBytes/4 <= measureCapacity(m.usualKeyBytes(), n.geometry)
-	if hasRoom || m.importBytes() == m.usualKeyBytes() {
-		return nil
-	}
-	imported := keptBytes * int64(n.geometry.Duplication+1)
-	err := os.WriteFile(filepath.Join(dir, manyKeysFile), strconv.AppendInt(nil, imported, 10), 0o600)
-	return errors.Join(err, hostfs.SyncDir(hostfs.FS, dir))
-}
-
-// chooseKeyBytes returns the memory for the keys of all servers.
-func chooseKeyBytes(s *config.Standalone) int64 {
-	m := memoryPlan(s.Memory)
-	if filepath.Base(s.Data) == volume.ImportingDir {
-		return m.importBytes()
-	}
-	text, err := os.ReadFile(filepath.Join(s.Data, manyKeysFile))
-	if os.IsNotExist(err) {
-		return m.usualKeyBytes()
-	}
-	imported, err := strconv.ParseInt(string(text), 10, 64)
-	if err != nil { // a power loss may have emptied the file
-		return m.maxKeyBytes()
-	}
-	return m.raisedKeyBytes(imported)
 }

@@ -30,34 +30,49 @@ const (
 	codeBytes = 12 << 20
 )
 
-// usualKeyBytes returns the memory for keys, above which the servers refuse new ones.
+// keyBytes returns the memory for keys, above which the servers refuse new ones. It leaves room for the router's
+// budgets, the working set, a dump and some garbage. taken is what the indexer and raised budgets need beyond that.
+func (m memoryPlan) keyBytes(taken int64) int64 {
+	const fixedBytes = 28 << 20
+	return max(m.usualKeyBytes(), int64(min(m/2, m/16*9-fixedBytes))-taken)
+}
+
+// lendBytes returns the memory that transactions may borrow while keys leave unused bytes of keyBytes. The rest is for
+// the reserve of small transactions, and for the keys that a large one creates.
+func lendBytes(unused int64) int64 { return max(0, unused/5*4) }
+
+// usualKeyBytes returns the memory that keys get whatever else needs it.
 func (m memoryPlan) usualKeyBytes() int64 { return max(int64(m/4), minServerMemory/2) }
 
 // raisedKeyBytes replaces usualKeyBytes after an import of many keys. Other stores keep the difference for
 // requests. It takes spareBytes only as far as the imported keys need them to grow by an eighth.
 func (m memoryPlan) raisedKeyBytes(imported int64) int64 {
 	withSpare := int64(m - workingBytes - dumpBytes - spareBytes)
-	return min(m.maxKeyBytes(), max(m.usualKeyBytes(), withSpare, imported+imported/8))
+	return min(m.maxRaisedBytes(), max(m.usualKeyBytes(), withSpare, imported+imported/8))
 }
 
-// maxKeyBytes returns the upper bound of raisedKeyBytes.
-func (m memoryPlan) maxKeyBytes() int64 {
+// maxRaisedBytes returns the upper bound of raisedKeyBytes.
+func (m memoryPlan) maxRaisedBytes() int64 {
 	return max(m.usualKeyBytes(), int64(min(min(m, maxSmall)*7/16, m-workingBytes-dumpBytes)))
 }
 
-// importBytes returns the memory that imported keys may take. A server opens a volume that exceeds its limit
-// by a quarter, which leaves room for the last batch of writes.
+// maxKeyBytes returns the most memory up to which a store accepts new keys.
+func (m memoryPlan) maxKeyBytes() int64 { return max(m.keyBytes(0), m.maxRaisedBytes()) }
+
+// importBytes returns the memory that imported keys may take. That includes the dump of a full store. A server
+// opens a volume that exceeds its limit by a quarter, which leaves room for the last batch of writes.
 func (m memoryPlan) importBytes() int64 {
-	if m.maxKeyBytes() == m.usualKeyBytes() {
-		return m.usualKeyBytes()
+	full := m.keyBytes(0) * 33 / 32
+	if m.maxRaisedBytes() == m.usualKeyBytes() {
+		return full
 	}
-	return m.maxKeyBytes() * 39 / 32
+	return max(full, m.maxRaisedBytes()*39/32)
 }
 
 // cacheBytes returns the server.Config.CacheBytes of each server. Keys displace the caches, so these do not
 // grow with the share of the keys.
 func (m memoryPlan) cacheBytes(servers int) int64 {
-	limits := quota.New(nil, "", int64(m)/2/int64(servers), nil)
+	limits := quota.New(nil, "", int64(m)/2/int64(servers), nil, nil)
 	if limits.MaxCacheBytes() <= 0 {
 		return -1
 	}
@@ -87,13 +102,10 @@ func (m memoryPlan) heapBytes(live int64) int64 {
 }
 
 // heapLimit returns the Go runtime's memory limit, given its usual value and the bytes that the indexer may use.
-// A small container raises it while keys or requests fill it: a fixed limit that allows for the most keys would let
+// It rises while keys or requests fill the container: a fixed limit that allows for the most keys would let
 // garbage take the memory of the value caches and of a dump. The indexer takes the memory of those caches first,
 // and then that of garbage, even if the collector must then run all the time.
 func (m memoryPlan) heapLimit(usual, live, indexer int64) int64 {
-	if m >= 2*maxSmall && indexer == 0 {
-		return usual
-	}
 	needed := min(m.heapBytes(live), int64(m-codeBytes)-indexer)
 	return max(min(usual, int64(m/4*3)-indexer), needed)
 }
@@ -103,7 +115,8 @@ func (m memoryPlan) heapLimit(usual, live, indexer int64) int64 {
 var liveHeap, indexerMemory atomic.Int64
 
 // followLiveHeap updates liveHeap and the Go runtime's memory limit after each garbage collection, until ctx ends.
-func (m memoryPlan) followLiveHeap(ctx context.Context) {
+// It then calls changed.
+func (m memoryPlan) followLiveHeap(ctx context.Context, changed func()) {
 	usual := debug.SetMemoryLimit(-1)
 	setsLimit := usual != math.MaxInt64 && os.Getenv("GOMEMLIMIT") == ""
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
@@ -120,5 +133,6 @@ func (m memoryPlan) followLiveHeap(ctx context.Context) {
 		if setsLimit {
 			debug.SetMemoryLimit(m.heapLimit(usual, liveHeap.Load(), indexerMemory.Load()))
 		}
+		changed()
 	}
 }

@@ -182,6 +182,18 @@ func TestSize(t *testing.T) {
 		t.Errorf("%d records of 16 bytes take %d bytes, Size reports %d", records, took, reported)
 	}
 	t.Logf("%d bytes a key", took/records)
+	for i := range records * 3 / 4 {
+		key := fmt.Appendf(nil, "key:%012d", i)
+		hash := kv.HashKey(0, key)
+		d.Remove(0, hash, key)
+		d.Compact(hash.Partition(), 0)
+		if i%(records/8) != 0 {
+			continue
+		}
+		if took := allocs.Live() - before; took > d.Size()*5/4 {
+			t.Errorf("without %d of them, the records take %d bytes, Size reports %d", i, took, d.Size())
+		}
+	}
 	runtime.KeepAlive(&d)
 }
 

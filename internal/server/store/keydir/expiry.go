@@ -4,12 +4,7 @@ import (
 	"math"
 
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/server/store/hashtable"
 )
-
-// maxSlotsPerRecord is the ratio above which Shrink rebuilds a table to release the memory of removed
-// records.
-const maxSlotsPerRecord = 4
 
 // EarliestExpiry returns a lower bound, in Unix milliseconds, on the expiry of the partition's records. It
 // is 0 if there are tombstones, and math.MaxInt64 if no record expires. The bound is not tight if the
@@ -26,17 +21,23 @@ func (d *Directory) EarliestExpiry(p kv.Partition) int64 {
 	return earliest
 }
 
-// Shrink releases the memory of a sparse table and makes its EarliestExpiry exact. Call it after removing
+// Compact releases the memory of a table's removed records if they are many, so that Size stays close to the truth.
+// It invalidates iterators.
+func (d *Directory) Compact(p kv.Partition, db kv.DB) {
+	if t := d.table(p, db); t != nil && t.dead > t.size/slackDivisor {
+		t.Resize(t.count)
+		t.compact(0)
+	}
+}
+
+// Shrink compacts a table and makes its EarliestExpiry exact. Call it after removing
 // records in bulk. It invalidates iterators.
 func (d *Directory) Shrink(p kv.Partition, db kv.DB) {
 	t := d.table(p, db)
 	if t == nil {
 		return
 	}
-	if len(t.Slots) > maxSlotsPerRecord*(t.count+hashtable.Tail) {
-		t.Resize(t.count)
-		t.compact(0)
-	}
+	d.Compact(p, db)
 	if s := t.schedule; s != nil {
 		t.rebuildSchedule(s.counted, s.listsAll)
 	} else {

@@ -43,14 +43,24 @@ type Monitor struct {
 	shared         int64 // memory shared by keys and the value cache, including uncollected garbage
 	maxCache       int64 // the part of shared that the value cache may use when there are no keys
 	host           hostMemory
+	share          Share // nil if the volume has the process to itself
+	cacheRoom      int64 // the latest Room.Cache
+	maxKeys        int64 // upper bound of memory.limit
 
 	peak       int64 // peak key memory since memory was last returned to the OS
 	releasedAt time.Time
 }
 
+// Room is the memory that the rest of a process leaves to a volume at the moment, in bytes. It can only lower the
+// volume's own limits. Keys that exceed it stay, and can be opened.
+type Room struct{ Keys, Cache int64 }
+
+// Share reports the memory of a volume's keys to its process, and returns the volume's room. It must not block.
+type Share func(keyBytes int64) Room
+
 // New returns a Monitor for a volume. Half of memory is for keys. The rest is for requests in flight,
-// uncollected garbage, and the value cache.
-func New(fs vfs.FS, dir string, memory int64, logf func(format string, args ...any)) Monitor {
+// uncollected garbage, and the value cache. share may be nil.
+func New(fs vfs.FS, dir string, memory int64, share Share, logf func(format string, args ...any)) Monitor {
 	half, part := memory/2, memory/16
 	shared := min(memory-5*part, memory-3*part-minWorkingMemory)
 	values := shared
@@ -59,7 +69,7 @@ func New(fs vfs.FS, dir string, memory int64, logf func(format string, args ...a
 	}
 	return Monitor{
 		fs: fs, dir: dir, logf: logf, free: math.MaxInt64, total: math.MaxInt64, tombstoneLimit: half + part, openLimit: half + 2*part,
-		shared: shared, maxCache: values,
+		shared: shared, maxCache: values, share: share, cacheRoom: math.MaxInt64, maxKeys: half,
 		memory: gauge{limit: half, slack: half / 32, resource: "key memory", remedy: "delete keys, or raise --memory-limit"},
 		disk:   gauge{resource: "disk space", remedy: "free disk space, or use a larger disk"},
 	}
@@ -78,7 +88,7 @@ func (r *Monitor) MaxCacheBytes() int64 { return r.maxCache }
 // CacheBytes returns the memory that the value cache may use now. Keys count 1.5 times, to allow for
 // uncollected garbage.
 func (r *Monitor) CacheBytes() int64 {
-	return max(0, min(r.maxCache, r.shared-r.memory.used-r.memory.used/2, r.host.limit))
+	return max(0, min(r.maxCache, r.shared-r.memory.used-r.memory.used/2, r.host.limit, r.cacheRoom))
 }
 
 const (
@@ -106,6 +116,11 @@ func (r *Monitor) OpenLimit() int64 { return r.openLimit }
 func (r *Monitor) Update(bytes, keys, values int64) {
 	r.maybeReleaseMemory(keys)
 	r.host.poll(values)
+	if r.share != nil {
+		room := r.share(keys)
+		r.memory.limit = min(r.maxKeys, room.Keys)
+		r.cacheRoom = room.Cache
+	}
 	r.setUsage(&r.memory, keys)
 	r.written += bytes
 	if r.written > max(0, r.free-r.reserve)/pollDivisor || time.Since(r.polledAt) >= pollInterval {

@@ -93,6 +93,9 @@ func (a *Cache) SetLimit(bytes int64) {
 	}
 }
 
+// ExceedsLimit reports whether SetLimit has more blocks to release.
+func (a *Cache) ExceedsLimit() bool { return len(a.blocks) > a.maxBlocks }
+
 // releaseLastBlock drops the entries of the last block, and returns its memory to the OS. The caller must
 // then set current.
 func (a *Cache) releaseLastBlock() {

@@ -14,6 +14,7 @@ import (
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store"
 	"github.com/distributedstorage/ds/internal/server/store/keydir"
+	"github.com/distributedstorage/ds/internal/server/store/quota"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
@@ -132,4 +133,44 @@ func TestFullMemory(t *testing.T) {
 		t.Errorf("%+v without 2000 of the keys", s.Capacity())
 	}
 	require.NoError(t, s.Close())
+}
+
+// The process may lower the limit of the keys below their size. They then stay, also through a restart.
+func TestSharedKeyMemory(t *testing.T) {
+	const memory = 1 << 20
+	reported, room := int64(0), quota.Room{Keys: memory / 4}
+	options := valuelog.Options{FS: vfs.NewMem(), Memory: memory, Share: func(keyBytes int64) quota.Room {
+		reported = keyBytes
+		return room
+	}}
+	s := openAt(t, "volume", options)
+	try, n := newSetter(t, s), 0
+	for _, c := range []struct{ room, want int64 }{{memory / 4, memory / 4}, {memory, memory / 2}, {memory / 8, memory / 2}} {
+		room.Keys = c.room
+		for try(fmt.Sprintf("key%06d", n), "value") == wire.Applied {
+			n++
+		}
+		require.Equal(t, reported>>10, c.want>>10)
+	}
+	require.NoError(t, s.Close())
+	reported = 0
+	s = openAt(t, "volume", options)
+	require.Equal(t, reported>>10, memory/2>>10)
+	require.NoError(t, s.Close())
+}
+
+// Maintenance is urgent until the value cache has released the memory that the process needs.
+func TestValueCacheGivesWay(t *testing.T) {
+	room := quota.Room{Keys: 1 << 20, Cache: 32 << 20}
+	s := openAt(t, "volume", valuelog.Options{FS: vfs.NewMem(), Synchronous: true, Share: func(int64) quota.Room { return room }})
+	defer s.Close()
+	try := newSetter(t, s)
+	for i := range 1000 {
+		try(fmt.Sprint(i), strings.Repeat("v", 16<<10))
+		s.Read(0, fmt.Append(nil, i), nil)
+	}
+	require.Equal(t, s.Maintain() == replica.UrgentMaintenance, false)
+	room.Cache = 0
+	require.Equal(t, s.Maintain(), replica.UrgentMaintenance)
+	require.Eventually(t, "the cache is empty", func() bool { return s.Maintain() == replica.NoMaintenance })
 }

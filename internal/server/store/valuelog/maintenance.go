@@ -81,7 +81,7 @@ func (s *Store) Maintain() replica.Maintenance {
 		m.pace(0)
 	}
 	switch {
-	case m.task.busy && s.lowOnSpace():
+	case m.task.busy && s.lowOnSpace(), s.cache.ExceedsLimit():
 		return replica.UrgentMaintenance
 	case s.warmup.step() || s.cache.Shrink() || m.task.busy && reclaims:
 		return replica.OptionalMaintenance

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/server/store/quota"
 )
 
 // Options configures Open. The zero value is valid.
@@ -23,8 +24,8 @@ type Options struct {
 	// disables the cache. Default: the part of Memory that keys leave free, or 64 MiB if Memory is
 	// unlimited.
 	CacheBytes int64
-	// CacheRoom, if set, returns the bytes that the rest of the process leaves to the value cache at the moment.
-	CacheRoom func() int64
+	// Share, if set, lowers the limits of keys and of the value cache to what the rest of the process leaves.
+	Share quota.Share
 	// SegmentSize is the minimum size of a segment file, in bytes. Default: 4 MiB, or less on a disk below
 	// 4 GiB.
 	SegmentSize int64

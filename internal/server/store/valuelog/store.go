@@ -26,8 +26,6 @@ type Store struct {
 
 	removed      []removedKey          // scratch
 	prefetchKeys []replica.PrefetchKey // scratch
-
-	cacheRoom func() int64 // Options.CacheRoom
 }
 
 var _ replica.Store = (*Store)(nil)
@@ -202,11 +200,7 @@ func (s *Store) Capacity() replica.Capacity {
 // updateQuota refreshes the usage figures and the cache limit, before bytes are written.
 func (s *Store) updateQuota(bytes int64) {
 	s.quota.Update(bytes, s.keydir.Size(), s.cache.Size()+s.warmup.size)
-	limit := s.quota.CacheBytes()
-	if s.cacheRoom != nil {
-		limit = min(limit, s.cacheRoom())
-	}
-	s.cache.SetLimit(limit - s.warmup.size)
+	s.cache.SetLimit(s.quota.CacheBytes() - s.warmup.size)
 }
 
 // LSN returns the LSN of the latest batch.

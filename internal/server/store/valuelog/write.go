@@ -271,6 +271,7 @@ func (s *Store) Remove(db kv.DB, key []byte) (replica.LSN, error) {
 		return s.LSN(), err
 	}
 	s.dropRecord(db, hash, key, stored)
+	s.keydir.Compact(hash.Partition(), db)
 	return s.writeEntry(&entry{op: opRemove, db: db, key: key}, s.LSN()+1)
 }
 

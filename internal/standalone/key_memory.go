@@ -1,0 +1,44 @@
+package standalone
+
+import (
+	"sync/atomic"
+
+	"github.com/distributedstorage/ds/internal/coord"
+	"github.com/distributedstorage/ds/internal/ops/config"
+	"github.com/distributedstorage/ds/internal/server/store/quota"
+)
+
+// keyMemory shares the memory for keys among the servers of a process, and lends the unused part to transactions.
+type keyMemory struct {
+	plan   memoryPlan
+	excess int64        // bytes that raised budgets of the router take from it
+	used   atomic.Int64 // bytes of all servers' keys
+}
+
+func newKeyMemory(s *config.Standalone) *keyMemory {
+	return &keyMemory{plan: memoryPlan(s.Memory), excess: coord.CountExcessBytes(&s.Core)}
+}
+
+// countSpareBytes implements router.Config.SpareMemory.
+func (k *keyMemory) countSpareBytes() int64 {
+	return lendBytes(k.plan.keyBytes(k.excess) - k.used.Load())
+}
+
+// newShare returns the quota.Share of one of count servers, whose keys together get at least guaranteed bytes.
+func (k *keyMemory) newShare(guaranteed int64, count int) quota.Share {
+	var reported int64
+	return func(keyBytes int64) quota.Room {
+		k.used.Add(keyBytes - reported)
+		reported = keyBytes
+		indexer := indexerMemory.Load()
+		return quota.Room{
+			Keys:  splitKeyBytes(max(guaranteed, k.plan.keyBytes(k.excess+indexer)), count),
+			Cache: k.plan.cacheRoom(liveHeap.Load(), indexer) / int64(count),
+		}
+	}
+}
+
+// splitKeyBytes returns the part of keyBytes for each of count servers.
+func splitKeyBytes(keyBytes int64, count int) int64 {
+	return max(keyBytes/int64(count), minServerMemory/2)
+}

@@ -1,0 +1,58 @@
+package standalone
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/distributedstorage/ds/internal/test/require"
+)
+
+func TestKeysGetWhatOthersLeave(t *testing.T) {
+	defer indexerMemory.Store(0)
+	for _, c := range []struct{ memory, excess, indexer, keys, loan int64 }{ // in MiB
+		{64, 0, 0, 16, 12},
+		{128, 0, 0, 44, 35},
+		{256, 0, 0, 116, 92},
+		{256, 16, 0, 100, 80},
+		{256, 0, 16, 100, 92}, // the router subtracts the indexer
+		{256, 144, 64, 64, 51},
+		{1024, 0, 0, 512, 409},
+		{1024, 0, 256, 256, 409},
+	} {
+		k := keyMemory{plan: memoryPlan(c.memory << 20), excess: c.excess << 20}
+		indexerMemory.Store(c.indexer << 20)
+		share := k.newShare(k.plan.usualKeyBytes(), 1)
+		require.Equal(t, share(k.plan.keyBytes(0)).Keys>>20, c.keys)
+		require.Equal(t, k.countSpareBytes(), 0)
+		share(0)
+		require.Equal(t, k.countSpareBytes()>>20, c.loan)
+	}
+}
+
+// TestKeysTakeTheLoanBack runs a script of 40 MB in a store of 128 MiB, before and after long keys fill it.
+func TestKeysTakeTheLoanBack(t *testing.T) {
+	const script = "local t = {} for i = 1, ARGV[1] do t[i] = string.rep('x', 1e6) end return #t"
+	v := sampleVolume{t, t.TempDir()}
+	settings := v.parse("--max-value", "4MiB", "--large-budget", "16MiB", "--page-cache", "8MiB", "--record-cache", "2MiB")
+	settings.Memory = 128 << 20
+	settings.Core.TotalBytes, settings.Core.TxnBytes, settings.Core.MaxTxnLoan = 40<<20, 24<<20, 1<<30
+	for _, isNew := range []bool{true, false} {
+		require.NoError(t, v.runWith(settings, func(s sampleSession) {
+			client := redis.NewClient(&redis.Options{Addr: s.address().Host, Password: s.address().Password, ReadTimeout: -1})
+			defer client.Close()
+			if isNew {
+				require.NoError(t, client.Eval(t.Context(), script, nil, 40).Err())
+				for i := range 43 * 32 { // more than the 40 MiB at which a quarter's volume stops opening
+					require.NoError(t, client.Set(t.Context(), fmt.Sprint(strings.Repeat("k", 32<<10), i), 1, 0).Err())
+				}
+			}
+			require.ErrorContains(t, client.Eval(t.Context(), script, nil, 40).Err(), "--transaction-budget")
+			require.NoError(t, client.Eval(t.Context(), script, nil, 20).Err())
+		}))
+	}
+	require.Equal(t, exists(filepath.Join(v.dir, manyKeysFile)), true)
+}

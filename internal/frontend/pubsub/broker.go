@@ -2,6 +2,7 @@ package pubsub
 
 import (
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -56,6 +57,7 @@ type Broker struct {
 	clients     map[step.ConnID]*client
 	monitors    int
 	bytes       int // memory accounted to subscriptions
+	maxMemory   int // limits SubscriptionMemory
 
 	events   command.EventFilter
 	tracking trackingTable
@@ -72,11 +74,12 @@ type client struct {
 
 // New returns an empty broker that tracks at most limit keys, or any number if limit is 0.
 func New(limit int, post func(to step.ConnID, m *Message) bool) *Broker {
-	b := &Broker{Post: post, clients: map[step.ConnID]*client{}}
+	b := &Broker{Post: post, clients: map[step.ConnID]*client{}, maxMemory: math.MaxInt}
 	for k := range b.subscribers {
 		b.subscribers[k] = map[string]map[step.ConnID]struct{}{}
 	}
 	b.tracking.keys, b.tracking.limit = map[string][]step.ConnID{}, limit
+	b.tracking.maxBytes, b.tracking.broadcast = MaxTrackedBytes, map[step.ConnID]*Tracker{}
 	b.timers.byKey = map[dbKey]*expiryTimer{}
 	return b
 }
@@ -109,9 +112,21 @@ func (b *Broker) RemoveClient(id step.ConnID) {
 // Memory limits, in bytes. Each entry counts as the length of its name plus entryOverhead.
 const (
 	maxSubscriptionBytes = 64 << 20
-	maxTrackedBytes      = 128 << 20
+	MaxTrackedBytes      = 128 << 20 // for the tracked keys, and again for their timers
 	entryOverhead        = 64
 )
+
+// A subscription takes subscriptionCopies times the bytes accounted to it, with the replies that list it. A channel or
+// pattern with subscribers takes channelBytes more.
+const subscriptionCopies, channelBytes = 3, 128
+
+// SubscriptionMemory estimates the memory of all subscriptions, in bytes.
+func (b *Broker) SubscriptionMemory() int {
+	return subscriptionCopies*b.bytes + channelBytes*(b.NumActive(Channel)+b.NumActive(Pattern)+b.NumActive(Shard))
+}
+
+// LimitSubscriptionMemory sets the SubscriptionMemory beyond which Subscribe fails.
+func (b *Broker) LimitSubscriptionMemory(bytes int) { b.maxMemory = bytes }
 
 // Subscribe subscribes a client to a channel or pattern. It returns false if that would exceed the memory
 // limit for the subscriptions of all clients.
@@ -120,10 +135,11 @@ func (b *Broker) Subscribe(id step.ConnID, k Kind, name string) bool {
 	if _, exists := c.subscriptions[k][name]; exists {
 		return true
 	}
-	if b.bytes+len(name)+entryOverhead > maxSubscriptionBytes {
+	size := len(name) + entryOverhead
+	if b.bytes+size > maxSubscriptionBytes || b.SubscriptionMemory()+subscriptionCopies*size > b.maxMemory {
 		return false
 	}
-	b.bytes += len(name) + entryOverhead
+	b.bytes += size
 	if c.subscriptions[k] == nil {
 		c.subscriptions[k] = map[string]struct{}{}
 	}

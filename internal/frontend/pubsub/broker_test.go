@@ -9,6 +9,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // rig is a broker that records each posted message as one line.
@@ -124,7 +125,7 @@ func TestTrackedKeysAreBounded(t *testing.T) {
 	for i := range 200 {
 		r.TrackKey(1, fmt.Append(nil, long, i))
 	}
-	if r.tracking.bytes > maxTrackedBytes {
+	if r.tracking.bytes > MaxTrackedBytes {
 		t.Errorf("tracked keys use %d bytes", r.tracking.bytes)
 	}
 }
@@ -213,5 +214,52 @@ func TestChangedTTLsReorderTimers(t *testing.T) {
 		if ttls[i%3] = ttl; r.NextExpiry() != slices.Min(ttls)+1 {
 			t.Errorf("with the TTLs %d, the next timer is at %d", ttls, r.NextExpiry())
 		}
+	}
+}
+
+func TestClosedReadersAreDropped(t *testing.T) {
+	r := newRig(0)
+	for id := range step.ConnID(1000) {
+		r.Track(1+id, Tracker{})
+		r.TrackKey(1+id, []byte("k"))
+		if id > 0 {
+			r.RemoveClient(1 + id)
+		}
+	}
+	if _, readers := r.Tracked(); readers > 4 || r.tracking.bytes != trackedSize("k", r.tracking.keys["k"]) {
+		t.Errorf("%d readers take %d bytes", readers, r.tracking.bytes)
+	}
+	r.reportSet(0, "k", 0, 0)
+	r.expect(t, "1:k")
+}
+
+func TestOnlyMatchingPrefixesSetTimers(t *testing.T) {
+	r := newRig(0)
+	r.Track(1, Tracker{Prefixes: []string{"a"}})
+	r.reportSet(2, "b1", 10, 0)
+	r.reportSet(2, "a1", 20, 0)
+	r.expect(t, "1:a1 a")
+	require.Equal(t, r.NextExpiry(), 21)
+	r.ExpireKeys(21)
+	r.expect(t, "1:a1 a")
+}
+
+// Each key is invalidated by its expiry time, whether its timer fires or is evicted.
+func TestTimersAreBounded(t *testing.T) {
+	const keys = 100
+	for _, limit := range []int{0, 1000, 5000} {
+		r := newRig(0)
+		r.Track(1, Tracker{Prefixes: []string{""}, NoLoop: true})
+		r.LimitTrackedBytes(2 * limit)
+		for i := range keys {
+			r.reportSet(1, fmt.Sprint(i), 10, 0)
+		}
+		_, before := r.TrackedBytes()
+		r.LimitTrackedBytes(limit)
+		if _, after := r.TrackedBytes(); before > 2*limit || after > limit || after < limit/2 {
+			t.Errorf("limit %d: timers use %d bytes, and then %d", limit, before, after)
+		}
+		r.ExpireKeys(11)
+		require.Equal(t, len(r.received), keys)
 	}
 }

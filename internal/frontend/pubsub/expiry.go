@@ -25,6 +25,9 @@ type expiryTimer struct {
 	step.Timer // in milliseconds, on the clock of Broker.KeyChanged
 }
 
+// timerOverhead is the memory of a timer beside its key's name, in bytes.
+const timerOverhead = 112
+
 // expiryTimers holds the timers, by key and by deadline.
 type expiryTimers struct {
 	byKey map[dbKey]*expiryTimer
@@ -96,8 +99,7 @@ func (b *Broker) KeyChanged(c *step.Change, key []byte, now int64) {
 
 // setTimer sets the expiry timer of a key if a client may have cached it, and cancels it otherwise.
 func (b *Broker) setTimer(p dbKey, at int64) {
-	_, tracked := b.tracking.keys[p.key]
-	if !tracked && b.tracking.broadcast == 0 {
+	if !b.tracking.mayBeCached(p.key) {
 		b.cancelTimer(p)
 		return
 	}
@@ -107,15 +109,23 @@ func (b *Broker) setTimer(p dbKey, at int64) {
 		heap.Fix(&b.timers.heap, a.Index)
 		return
 	}
-	if b.tracking.limit > 0 && len(b.timers.byKey) >= b.tracking.limit || b.timers.bytes > maxTrackedBytes {
-		// There is no capacity for a timer, so invalidate now instead of at expiry.
-		b.invalidateKey(0, []byte(p.key))
-		return
-	}
 	a = &expiryTimer{dbKey: p, Timer: step.Timer{At: at}}
 	b.timers.byKey[p] = a
-	b.timers.bytes += len(p.key) + entryOverhead
+	b.timers.bytes += len(p.key) + timerOverhead
 	heap.Push(&b.timers.heap, a)
+	b.evictTimers()
+}
+
+// evictTimers removes timers until they are within the limits. It invalidates their keys now instead of at expiry.
+// The choice is random, because a timer may outlive its key's readers, and must not keep new keys out.
+func (b *Broker) evictTimers() {
+	for p := range b.timers.byKey {
+		if !b.tracking.exceedsLimits(len(b.timers.byKey), b.timers.bytes) {
+			return
+		}
+		b.cancelTimer(p)
+		b.invalidateKey(0, []byte(p.key))
+	}
 }
 
 func (b *Broker) cancelTimer(p dbKey) {
@@ -127,7 +137,7 @@ func (b *Broker) cancelTimer(p dbKey) {
 
 func (b *Broker) unindexTimer(a *expiryTimer) {
 	delete(b.timers.byKey, a.dbKey)
-	b.timers.bytes -= len(a.key) + entryOverhead
+	b.timers.bytes -= len(a.key) + timerOverhead
 }
 
 // cancelTimers cancels the timers of one database, or of step.AllDatabases.

@@ -26,7 +26,8 @@ type model struct {
 	trackers             map[step.ConnID]Tracker
 	reading              map[step.ConnID]bool
 	deadlines            map[string]int64
-	posted               []string // as in rig.received
+	closed               map[step.ConnID]bool // their IDs are never used again
+	posted               []string             // as in rig.received
 }
 
 func (m *model) publish(channel string) {
@@ -65,6 +66,8 @@ func (m *model) expire(now int64) {
 
 func (m *model) removeClient(id step.ConnID) {
 	maps.DeleteFunc(m.subscriptions, func(s interest, _ bool) bool { return s.client == id })
+	maps.DeleteFunc(m.reads, func(read interest, _ bool) bool { return read.client == id })
+	m.closed[id] = true
 	delete(m.trackers, id)
 	delete(m.reading, id)
 	if len(m.trackers) == 0 {
@@ -83,7 +86,7 @@ func TestBrokerAgreesWithModel(t *testing.T) {
 		r := newRig(0)
 		m := &model{
 			subscriptions: map[interest]bool{}, reads: map[interest]bool{}, trackers: map[step.ConnID]Tracker{},
-			reading: map[step.ConnID]bool{}, deadlines: map[string]int64{},
+			reading: map[step.ConnID]bool{}, deadlines: map[string]int64{}, closed: map[step.ConnID]bool{},
 		}
 		var now int64
 		expire := func() {
@@ -105,7 +108,7 @@ func TestBrokerAgreesWithModel(t *testing.T) {
 			r.expect(t, m.posted...)
 			m.posted = nil
 			_, readers := r.Tracked()
-			require.Equal(t, readers, len(m.reads))
+			require.Equal(t, readers, len(m.reads)+countClosedReaders(r, m))
 			require.Equal(t, r.NextExpiry(), slices.Min(append(slices.Collect(maps.Values(m.deadlines)), math.MaxInt64)))
 			if t.Failed() {
 				t.Fatalf("seed %d, event %d", seed, now)
@@ -114,12 +117,27 @@ func TestBrokerAgreesWithModel(t *testing.T) {
 	}
 }
 
+// countClosedReaders returns the entries that the broker may drop at any time.
+func countClosedReaders(r *rig, m *model) (n int) {
+	for _, readers := range r.tracking.keys {
+		for _, id := range readers {
+			if m.closed[id] {
+				n++
+			}
+		}
+	}
+	return n
+}
+
 func applyRandomEvent(rng *rand.Rand, r *rig, m *model, now int64) {
 	id, name := 1+step.ConnID(rng.IntN(5)), fmt.Sprint("n", rng.IntN(4))
+	for m.closed[id] {
+		id += 5
+	}
 	_, tracks := m.trackers[id]
 	switch event := rng.IntN(20); {
 	case !tracks:
-		m.trackers[id] = []Tracker{{}, {NoLoop: true}, {Redirect: 10 + id}}[rng.IntN(3)]
+		m.trackers[id] = []Tracker{{}, {NoLoop: true}, {Redirect: 10_000 + id}}[rng.IntN(3)]
 		r.Track(id, m.trackers[id])
 	case event < 8:
 		ttl := 1 + rng.Int64N(maxTTL)

@@ -16,6 +16,16 @@ type Tracker struct {
 	Prefixes []string
 }
 
+// matchPrefix returns the prefix that selects a key.
+func (t *Tracker) matchPrefix(key string) (prefix string, ok bool) {
+	for _, p := range t.Prefixes {
+		if strings.HasPrefix(key, p) {
+			return p, true
+		}
+	}
+	return "", false
+}
+
 // trackingTable maps keys to the clients that have read them. As in Redis, a key stands for all keys of
 // that name, in any database.
 type trackingTable struct {
@@ -23,13 +33,29 @@ type trackingTable struct {
 	limit     int // maximum number of keys; 0 for no limit
 	readers   int // total over all keys
 	bytes     int // memory accounted to the keys and their readers
+	maxBytes  int // limits bytes, and those of the timers
 	trackers  int
-	broadcast int // number of trackers with Prefixes
+	broadcast map[step.ConnID]*Tracker // the trackers with Prefixes
 }
 
 // trackedSize returns the bytes accounted to a tracked key.
 func trackedSize(key string, readers []step.ConnID) int {
 	return len(key) + entryOverhead + 8*len(readers)
+}
+
+// exceedsLimits reports whether the keys, or their timers, are too many at this number and size.
+func (t *trackingTable) exceedsLimits(entries, bytes int) bool {
+	return t.limit > 0 && entries > t.limit || bytes > t.maxBytes
+}
+
+// mayBeCached reports whether a tracker has read a key, or has a prefix for it.
+func (t *trackingTable) mayBeCached(key string) bool {
+	for _, tracker := range t.broadcast {
+		if _, ok := tracker.matchPrefix(key); ok {
+			return true
+		}
+	}
+	return t.keys[key] != nil
 }
 
 // Track turns tracking on for a client, replacing its previous options. Its keys stay tracked.
@@ -38,7 +64,7 @@ func (b *Broker) Track(id step.ConnID, t Tracker) {
 	b.Untrack(id)
 	b.client(id).tracker = &t
 	if t.Prefixes != nil {
-		b.tracking.broadcast++
+		b.tracking.broadcast[id] = &t
 	}
 }
 
@@ -49,9 +75,7 @@ func (b *Broker) Untrack(id step.ConnID) {
 	if c == nil || c.tracker == nil {
 		return
 	}
-	if c.tracker.Prefixes != nil {
-		b.tracking.broadcast--
-	}
+	delete(b.tracking.broadcast, id)
 	c.tracker = nil
 	if b.tracking.trackers--; b.tracking.trackers == 0 {
 		b.clearTrackingTable()
@@ -67,11 +91,9 @@ func (b *Broker) Tracked() (keys, readers int) { return len(b.tracking.keys), b.
 // NumPrefixes returns the number of distinct BCAST prefixes.
 func (b *Broker) NumPrefixes() int {
 	all := map[string]struct{}{}
-	for _, c := range b.clients {
-		if c.tracker != nil {
-			for _, p := range c.tracker.Prefixes {
-				all[p] = struct{}{}
-			}
+	for _, tracker := range b.tracking.broadcast {
+		for _, p := range tracker.Prefixes {
+			all[p] = struct{}{}
 		}
 	}
 	return len(all)
@@ -81,6 +103,16 @@ func (b *Broker) NumPrefixes() int {
 func (b *Broker) SetTrackingLimit(keys int) {
 	b.tracking.limit = keys
 	b.evict()
+}
+
+// TrackedBytes returns the memory accounted to the tracked keys, and that accounted to their timers.
+func (b *Broker) TrackedBytes() (keys, timers int) { return b.tracking.bytes, b.timers.bytes }
+
+// LimitTrackedBytes sets the limit on each result of TrackedBytes, and invalidates the keys beyond it.
+func (b *Broker) LimitTrackedBytes(bytes int) {
+	b.tracking.maxBytes = bytes
+	b.evict()
+	b.evictTimers()
 }
 
 // TrackKey records that a client is about to read a key. Call it before the read starts, so that no write
@@ -93,6 +125,9 @@ func (b *Broker) TrackKey(id step.ConnID, key []byte) bool {
 	if slices.Contains(readers, id) {
 		return false
 	}
+	if len(readers) == cap(readers) {
+		readers = b.dropClosedReaders(readers)
+	}
 	t.readers++
 	if t.bytes += 8; !known {
 		t.bytes += trackedSize(string(key), nil)
@@ -100,6 +135,14 @@ func (b *Broker) TrackKey(id step.ConnID, key []byte) bool {
 	t.keys[string(key)] = append(readers, id)
 	b.evict()
 	return true
+}
+
+// dropClosedReaders removes the clients that have disconnected from a key's readers.
+func (b *Broker) dropClosedReaders(readers []step.ConnID) []step.ConnID {
+	open := slices.DeleteFunc(readers, func(id step.ConnID) bool { return b.clients[id] == nil })
+	b.tracking.readers -= len(readers) - len(open)
+	b.tracking.bytes -= 8 * (len(readers) - len(open))
+	return open
 }
 
 // SetReading records whether a tracker has reads in progress that depend on staysTracked.
@@ -175,7 +218,7 @@ func (b *Broker) UntrackKey(id step.ConnID, key string) {
 func (b *Broker) evict() {
 	t := &b.tracking
 	for key := range t.keys {
-		if (t.limit == 0 || len(t.keys) <= t.limit) && t.bytes <= maxTrackedBytes {
+		if !t.exceedsLimits(len(t.keys), t.bytes) {
 			return
 		}
 		b.invalidateKey(0, []byte(key))
@@ -199,15 +242,9 @@ func (b *Broker) invalidateKey(writer step.ConnID, key []byte) {
 		}
 		b.removeReaders(string(key), writer)
 	}
-	if t.broadcast == 0 {
-		return
-	}
-	for id, c := range b.clients {
-		if c.tracker == nil {
-			continue
-		}
-		if at := slices.IndexFunc(c.tracker.Prefixes, func(p string) bool { return strings.HasPrefix(string(key), p) }); at >= 0 {
-			b.postInvalidation(id, c.tracker, writer, &Message{Kind: Invalidate, Text: m.Text, Broadcast: true, Pattern: c.tracker.Prefixes[at]})
+	for id, tracker := range t.broadcast {
+		if prefix, ok := tracker.matchPrefix(string(key)); ok {
+			b.postInvalidation(id, tracker, writer, &Message{Kind: Invalidate, Text: m.Text, Broadcast: true, Pattern: prefix})
 		}
 	}
 }
@@ -229,7 +266,7 @@ func (b *Broker) InvalidateAll() {
 }
 
 func (b *Broker) clearTrackingTable() {
-	clear(b.tracking.keys)
+	b.tracking.keys = map[string][]step.ConnID{} // a cleared map would keep its memory
 	b.tracking.bytes, b.tracking.readers = 0, 0
 }
 

@@ -1,6 +1,9 @@
 package acl
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Denial is an entry of ACL LOG.
 type Denial struct {
@@ -18,7 +21,11 @@ const (
 	mergeWindowMillis = 60_000 // maximum interval between denials that share an entry
 	mergeLookback     = 10     // number of recent entries searched for a match
 	maxNameLength     = 128    // bytes kept of an object or user name
+	maxClientLength   = 4096   // bytes kept of a client's description
 )
+
+// clipText returns a copy of the first n bytes, which does not keep the rest in memory.
+func clipText(text string, n int) string { return strings.Clone(text[:min(len(text), n)]) }
 
 // Log holds the most recent denials, newest first.
 type Log struct {
@@ -33,7 +40,8 @@ func (l *Log) SetMaxLen(maxLen int) { l.maxLen, l.list = maxLen, l.list[:min(len
 // Add records a denial. Repeated denials are merged into one entry, so that a retrying client does not push
 // out all others.
 func (l *Log) Add(d Denial) {
-	d.Object, d.User = d.Object[:min(len(d.Object), maxNameLength)], d.User[:min(len(d.User), maxNameLength)]
+	d.Object, d.User = clipText(d.Object, maxNameLength), clipText(d.User, maxNameLength)
+	d.Client = clipText(d.Client, maxClientLength)
 	d.ID, d.Count, d.From = l.nextID, 1, d.At
 	at := slices.IndexFunc(l.list[:min(len(l.list), mergeLookback)], func(o Denial) bool {
 		return o.Reason == d.Reason && o.Context == d.Context && o.Object == d.Object && o.User == d.User && d.At-o.At <= mergeWindowMillis

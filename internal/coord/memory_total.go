@@ -78,4 +78,5 @@ func (c *Core) shareMemory() {
 	w.TxnCeded = txnBudget - step.ShareOf(txnBudget, 0, txnRoom)
 	w.TxnWithheld = txnBudget - step.ShareOf(txnBudget, 0, txnRoom-table)
 	e.FreeBytes = free
+	e.TotalBytes = max(total+e.SpareBytes, totalBytes(cfg)/step.GuaranteedShare)
 }

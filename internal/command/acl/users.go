@@ -17,6 +17,8 @@ type Users struct {
 
 	// Changes counts modifications of the users.
 	Changes int
+	// StoredBytes is the length of the users as their owner has stored them. The owner sets it.
+	StoredBytes int
 
 	additions []string // see TakeAdditions
 	byName    map[string]*User

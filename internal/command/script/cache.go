@@ -11,14 +11,15 @@ import (
 //
 // It also holds the function libraries. Those and the pinned scripts are durable: see cache_rows.go.
 type Cache struct {
-	limit        int
-	pinnedSize   int
-	compiledSize int
-	entries      map[string]*cacheEntry
-	compiled     list.List // of *Script, the most recently used first
-	libraries    Libraries
-	level        kv.FormatLevel // at which the libraries were loaded
-	unsaved      Delta
+	limit         int
+	pinnedSize    int
+	compiledSize  int
+	compiledLimit int
+	entries       map[string]*cacheEntry
+	compiled      list.List // of *Script, the most recently used first
+	libraries     Libraries
+	level         kv.FormatLevel // at which the libraries were loaded
+	unsaved       Delta
 }
 
 type cacheEntry struct {
@@ -27,8 +28,11 @@ type cacheEntry struct {
 	pinned   bool
 }
 
-// CacheBytes limits the pinned scripts. The compiled scripts may use twice as much memory.
+// CacheBytes limits the pinned scripts. The compiled scripts may use twice as much memory, until LimitCompiled.
 const CacheBytes = 16 << 20
+
+// MaxCompiledBytes is the most memory for compiled scripts.
+const MaxCompiledBytes = 2 * CacheBytes
 
 // cacheEntryBytes is the memory of a cached script beside its source and its program.
 const cacheEntryBytes = 128
@@ -38,7 +42,27 @@ func (k *cacheEntry) size() int { return len(k.source) + cacheEntryBytes }
 func (s *Script) size() int { return s.program.Size() + 2*cacheEntryBytes }
 
 // NewCache returns an empty cache with a limit such as CacheBytes.
-func NewCache(limit int) *Cache { return &Cache{limit: limit, entries: map[string]*cacheEntry{}} }
+func NewCache(limit int) *Cache {
+	return &Cache{limit: limit, compiledLimit: 2 * limit, entries: map[string]*cacheEntry{}}
+}
+
+// CompiledBytes returns the memory of the compiled scripts.
+func (c *Cache) CompiledBytes() int { return c.compiledSize }
+
+// LimitCompiled sets the limit on CompiledBytes, and evicts the scripts beyond it. The latest one always stays.
+func (c *Cache) LimitCompiled(bytes int) {
+	c.compiledLimit = bytes
+	c.evict()
+}
+
+// CountDurableBytes returns the memory of the pinned sources and of the libraries.
+func (c *Cache) CountDurableBytes() int {
+	bytes := c.pinnedSize
+	for _, l := range c.libraries.byName {
+		bytes += l.programBytes
+	}
+	return bytes
+}
 
 // Find returns the script with the given lower-case SHA-1, or nil.
 func (c *Cache) Find(sha string) *Script {
@@ -67,7 +91,12 @@ func (c *Cache) Add(s *Script) {
 		return
 	}
 	k.source, k.compiled = s.source, c.compiled.PushFront(s)
-	for c.compiledSize += s.size(); c.compiledSize > 2*c.limit && c.compiled.Len() > 1; {
+	c.compiledSize += s.size()
+	c.evict()
+}
+
+func (c *Cache) evict() {
+	for c.compiledSize > c.compiledLimit && c.compiled.Len() > 1 {
 		c.evictOldest()
 	}
 }

@@ -89,7 +89,7 @@ func (c *Cache) SetLevel(level kv.FormatLevel) {
 
 // restore adds a stored library to a set that is not shared yet.
 func (s Libraries) restore(name, source string, level kv.FormatLevel) {
-	l, text := CompileLibrary(source, level)
+	l, text := CompileLibrary(source, level, MaxCompilerBytes)
 	if text == "" {
 		text = s.add(l)
 	}

@@ -39,11 +39,11 @@ func TestGlobalsFollowTheFormatLevel(t *testing.T) {
 
 func TestLibraryThatLoadsWithServerNeedsTheLevel(t *testing.T) {
 	source := strings.Replace(librarySource("l", "f"), "redis", "server", 1)
-	_, text := CompileLibrary(source, kv.LevelDocuments)
+	_, text := CompileLibrary(source, kv.LevelDocuments, MaxCompilerBytes)
 	require.Equal(t, strings.Contains(text, "'server'") && strings.Contains(text, "dsctl upgrade-format"), true)
-	_, text = CompileLibrary(source+" fail()", kv.LevelDocuments)
+	_, text = CompileLibrary(source+" fail()", kv.LevelDocuments, MaxCompilerBytes)
 	require.Equal(t, strings.Contains(text, "upgrade-format"), false)
-	_, text = CompileLibrary(source, kv.LevelSites)
+	_, text = CompileLibrary(source, kv.LevelSites, MaxCompilerBytes)
 	require.Equal(t, text, "")
 }
 

@@ -23,6 +23,8 @@ type Library struct {
 	Failure   string     // the error reply with which a stored library has failed to load, or ""
 	Log       Log        // of the run that has loaded it
 	steps     int64      // operations of its program
+
+	programBytes int
 }
 
 // Function is a function that a library has registered.
@@ -39,21 +41,21 @@ var functionFlags = []string{"no-writes", "allow-oom", "allow-stale", "no-cluste
 // errInvalidName is Redis' text for both libraries and functions.
 const errInvalidName = "ERR Library names can only contain letters, numbers, or underscores(_) and must be at least one character long"
 
-// CompileLibrary compiles a library and runs its program. text is an error reply, or "". The limits of that
-// run are fixed, so that a stored library loads whatever the settings of a later router are.
-func CompileLibrary(source string, level kv.FormatLevel) (l *Library, text string) {
+// CompileLibrary compiles a library and runs its program. text is an error reply, or "". A stored library
+// gets MaxCompilerBytes as maxBytes, so that it loads whatever the settings of a later router are.
+func CompileLibrary(source string, level kv.FormatLevel, maxBytes int) (l *Library, text string) {
 	env := chooseEnvironment(level)
-	l, text = compileLibraryIn(env, source)
+	l, text = compileLibraryIn(env, source, maxBytes)
 	if text == "" || env == newestEnvironment {
 		return l, text
 	}
-	if later, _ := compileLibraryIn(newestEnvironment, source); later != nil {
+	if later, _ := compileLibraryIn(newestEnvironment, source, maxBytes); later != nil {
 		text += " (the library needs a newer format: dsctl upgrade-format raises it)"
 	}
 	return nil, text
 }
 
-func compileLibraryIn(env *environment, source string) (l *Library, text string) {
+func compileLibraryIn(env *environment, source string, maxBytes int) (l *Library, text string) {
 	if len(source) > maxSource {
 		return nil, "ERR the library exceeds the size limit of 4 MiB"
 	}
@@ -61,11 +63,11 @@ func compileLibraryIn(env *environment, source string) (l *Library, text string)
 	if l.Name, text = parseLibraryName(source); text != "" {
 		return nil, text
 	}
-	program, err := lua.Compile(source[strings.IndexByte(source, '\n'):], libraryChunk, nil)
+	program, err := lua.Compile(source[strings.IndexByte(source, '\n'):], libraryChunk, nil, maxBytes)
 	if err != nil {
 		return nil, "ERR Error compiling function: " + err.Error()
 	}
-	vm := lua.NewVM(nil, 0)
+	vm := lua.NewFixedVM(maxBytes)
 	reg := registration{names: map[string]bool{}}
 	var raised *lua.Error
 	switch limit := vm.CatchLimit(func() { raised = reg.run(vm, program, env) }); {
@@ -77,6 +79,7 @@ func compileLibraryIn(env *environment, source string) (l *Library, text string)
 		return nil, "ERR No functions registered"
 	}
 	l.Functions, l.Log, l.steps = reg.functions, reg.log, vm.LimitedSteps()
+	l.programBytes = program.Size()
 	for i := range l.Functions {
 		f := &l.Functions[i]
 		f.script = &Script{

@@ -17,7 +17,7 @@ func (s Libraries) Dump() []byte {
 }
 
 // ParseDump compiles the libraries in a payload of FUNCTION DUMP. text is an error reply, or "".
-func ParseDump(payload []byte, level kv.FormatLevel) (list []*Library, text string) {
+func ParseDump(payload []byte, level kv.FormatLevel, maxBytes int) (list []*Library, text string) {
 	sources, err := rdb.DecodeLibraries(payload, maxLibraryBytes)
 	switch {
 	case errors.Is(err, rdb.ErrFooter):
@@ -31,7 +31,7 @@ func ParseDump(payload []byte, level kv.FormatLevel) (list []*Library, text stri
 	}
 	size := 0
 	for _, source := range sources {
-		l, text := CompileLibrary(string(source), level)
+		l, text := CompileLibrary(string(source), level, maxBytes)
 		if text != "" {
 			return nil, text
 		}

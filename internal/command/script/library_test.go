@@ -28,7 +28,7 @@ func TestRestoreKeepsBrokenLibraries(t *testing.T) {
 	if d := c.FullDelta(); !maps.Equal(d.Put, rows) {
 		t.Errorf("the rows are %q", d.Put)
 	}
-	corrected, _ := CompileLibrary(librarySource("c", "g"), kv.NewestLevel)
+	corrected, _ := CompileLibrary(librarySource("c", "g"), kv.NewestLevel, MaxCompilerBytes)
 	next, text := c.Libraries().Without("b").With(corrected)
 	c.SetLibraries(next)
 	if d := c.TakeDelta(); text != "" || next.Find("f") == nil || next.Find("g") == nil || len(d.Delete) != 1 || len(d.Put) != 1 {
@@ -49,7 +49,7 @@ func TestScriptWithoutKeysClaimsOneSlot(t *testing.T) {
 func TestCrossSlotFlag(t *testing.T) {
 	for flag, allowed := range map[string]bool{"allow-oom": false, "allow-cross-slot-keys": true} {
 		eval, _ := Compile([]byte("#!lua flags=" + flag + "\nreturn 1"))
-		l, _ := CompileLibrary("#!lua name=l\nredis.register_function{function_name='f', callback=function() end, flags={'"+flag+"'}}", kv.NewestLevel)
+		l, _ := CompileLibrary("#!lua name=l\nredis.register_function{function_name='f', callback=function() end, flags={'"+flag+"'}}", kv.NewestLevel, MaxCompilerBytes)
 		for _, s := range []*Script{eval, l.Functions[0].script} {
 			rules := (&Call{Script: s, Rules: command.Rules{OneSlot: true}}).initialRules()
 			rules.ClaimSlots(spec.Named("get"), [][]byte{[]byte("get"), []byte("a")})

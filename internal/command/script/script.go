@@ -45,7 +45,13 @@ func SHA(source []byte) string {
 }
 
 // Compile compiles a script. text is an error reply, or "".
-func Compile(source []byte) (s *Script, text string) {
+func Compile(source []byte) (s *Script, text string) { return CompileWithin(source, MaxCompilerBytes) }
+
+// MaxCompilerBytes is the most memory for compiling a script or library, and for loading the library.
+const MaxCompilerBytes = lua.MaxFixedBytes
+
+// CompileWithin is like Compile, with at most maxBytes of memory.
+func CompileWithin(source []byte, maxBytes int) (s *Script, text string) {
 	if len(source) > maxSource {
 		return nil, "ERR the script exceeds the size limit of 4 MiB"
 	}
@@ -58,7 +64,7 @@ func Compile(source []byte) (s *Script, text string) {
 		}
 		body = body[len(first):]
 	}
-	p, err := lua.Compile(body, chunk, keyPositions)
+	p, err := lua.Compile(body, chunk, keyPositions, maxBytes)
 	if err != nil {
 		return nil, "ERR Error compiling script (new function): " + err.Error()
 	}

@@ -39,9 +39,16 @@
 //	request table  a hint                             its server; hints collapse into dirty flags
 //	feed backlog   a change for a backup or a dump    its reader
 //	caches         a record, a page, a fetched value  nothing; it is evicted
+//	               a tracked key, its timer, a        nothing; it is invalidated or evicted
+//	               compiled script
+//	client state   a subscription, a watched key, a   nothing; a command that adds too much is refused
+//	               blocking command, a prefix, a name
+//	connections    a connection, a pinned script,     nothing; they only count in the total
+//	and code       a function library
 //	indexer        the search process                 nothing; its share is set aside while it runs
 //
-// The budgets share one total (internal/coord/memory_total.go).
+// The budgets share one total (internal/coord/memory_total.go). The frontend's tables have shares of it
+// (internal/frontend/respserver/memory_share.go).
 //
 // # Without the spool
 //

@@ -79,9 +79,28 @@ func appendSelector(b []byte, sel *acl.Selector) []byte {
 	return b
 }
 
+const (
+	// Storing the users takes userBytes for each, and userCopies times their length.
+	userBytes, userCopies = 1 << 10, 12
+	// maxShortChange is the length of the longest ACL SETUSER that can change a user whatever memory is left.
+	maxShortChange = 1 << 10
+)
+
+// hasRoomForUser reports whether the users still fit into memory after an ACL SETUSER.
+func hasRoomForUser(c *call, us *acl.Users) bool {
+	if c.size <= maxShortChange && us.Find(string(c.argv[2])) != nil {
+		return true
+	}
+	return userBytes*us.Len()+userCopies*(us.StoredBytes+c.size) <= c.client.room.countWorkBytes()
+}
+
 func (h *aclHandler) setUser(c *call) {
-	text := ""
-	h.host.WithUsers(func(us *acl.Users) { text = us.Set(string(c.argv[2]), toStrings(c.argv[3:])) })
+	text := errNoRoom
+	h.host.WithUsers(func(us *acl.Users) {
+		if hasRoomForUser(c, us) {
+			text = us.Set(string(c.argv[2]), toStrings(c.argv[3:]))
+		}
+	})
 	if text != "" {
 		c.fail(text)
 		return

@@ -40,7 +40,7 @@ func (s *Session) cancelWait() {
 // the commands behind it never run.
 func (s *Session) endWait(sl *slot, r *step.Reply) {
 	s.client.wait = notWaiting
-	s.client.Blocking = nil
+	s.client.Blocking, s.client.kept.blocking = nil, 0
 	if r.Waited {
 		sl.start = s.stats.host.Micros() // the wait is not latency
 	}

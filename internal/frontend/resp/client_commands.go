@@ -34,8 +34,7 @@ func (h *clientHandler) setName(c *call) {
 		c.fail(errClientName)
 		return
 	}
-	c.client.Name = string(c.argv[2])
-	c.ok()
+	replyToName(c, &c.client.Name, c.argv[2])
 }
 
 func (h *clientHandler) setInfo(c *call) {
@@ -52,7 +51,15 @@ func (h *clientHandler) setInfo(c *call) {
 		c.fail("ERR " + name + " cannot contain spaces, newlines or special characters.")
 		return
 	}
-	*field = string(c.argv[3])
+	replyToName(c, field, c.argv[3])
+}
+
+// replyToName finishes a command that sets one of the client's names.
+func replyToName(c *call, field *string, name []byte) {
+	if text := c.client.setName(field, name); text != "" {
+		c.fail(text)
+		return
+	}
 	c.ok()
 }
 

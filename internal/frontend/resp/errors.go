@@ -11,7 +11,7 @@ import (
 // Error replies of the session. errNoAuth is worded as in Redis; the others are the store's own.
 const (
 	errNoAuth       = "NOAUTH Authentication required."
-	errReplyTooLong = "ERR the reply exceeds the size limit, which grows with --max-value"
+	errReplyTooLong = "ERR the reply exceeds the size limit, which grows with --max-value and the router's memory limit"
 )
 
 func arityText(c *commandSpec) string { return command.ArityError(c.name) }

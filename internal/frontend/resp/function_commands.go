@@ -10,7 +10,6 @@ import (
 	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
-	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 )
 
@@ -28,12 +27,12 @@ type libraryChange func(script.Libraries) (next script.Libraries, text string)
 
 // parseLibraryChange parses FUNCTION LOAD, DELETE, FLUSH or RESTORE, and compiles its libraries. loaded is
 // the name of the library of FUNCTION LOAD. text is an error reply, or "".
-func parseLibraryChange(cmd *commandSpec, args [][]byte, level kv.FormatLevel) (change libraryChange, loaded, text string) {
+func parseLibraryChange(cmd *commandSpec, args [][]byte, client *clientState) (change libraryChange, loaded, text string) {
 	switch cmd.name {
 	case "function|load":
-		return parseFunctionLoad(args, level)
+		return parseFunctionLoad(args, client)
 	case "function|restore":
-		change, text = parseFunctionRestore(args, level)
+		change, text = parseFunctionRestore(args, client)
 		return change, "", text
 	case "function|delete":
 		return func(s script.Libraries) (script.Libraries, string) {
@@ -56,14 +55,14 @@ func functionSyntaxText(subcommand string) string {
 	return "ERR unknown subcommand or wrong number of arguments for '" + subcommand + "'. Try FUNCTION HELP."
 }
 
-func parseFunctionLoad(args [][]byte, level kv.FormatLevel) (change libraryChange, loaded, text string) {
+func parseFunctionLoad(args [][]byte, client *clientState) (change libraryChange, loaded, text string) {
 	options, source := args[:len(args)-1], args[len(args)-1]
 	for _, o := range options {
 		if !command.EqualFold(o, "replace") {
 			return nil, "", "ERR Unknown option given: " + spec.Clip(o, maxEchoedBytes)
 		}
 	}
-	l, text := script.CompileLibrary(string(source), level)
+	l, text := script.CompileLibrary(string(source), client.level, client.room.countCompilerBytes())
 	if text != "" {
 		return nil, "", text
 	}
@@ -75,7 +74,7 @@ func parseFunctionLoad(args [][]byte, level kv.FormatLevel) (change libraryChang
 	}, l.Name, ""
 }
 
-func parseFunctionRestore(args [][]byte, level kv.FormatLevel) (change libraryChange, text string) {
+func parseFunctionRestore(args [][]byte, client *clientState) (change libraryChange, text string) {
 	policy := "append"
 	if len(args) > 2 {
 		return nil, functionSyntaxText("restore")
@@ -85,7 +84,7 @@ func parseFunctionRestore(args [][]byte, level kv.FormatLevel) (change libraryCh
 	if policy != "append" && policy != "replace" && policy != "flush" {
 		return nil, "ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE."
 	}
-	list, text := script.ParseDump(args[0], level)
+	list, text := script.ParseDump(args[0], client.level, client.room.countCompilerBytes())
 	if text != "" {
 		return nil, text
 	}
@@ -104,7 +103,7 @@ func parseFunctionRestore(args [][]byte, level kv.FormatLevel) (change libraryCh
 
 // change runs FUNCTION LOAD, DELETE, FLUSH or RESTORE.
 func (h *functionHandler) change(c *call) {
-	change, loaded, text := parseLibraryChange(c.cmd, c.argv[2:], c.client.level)
+	change, loaded, text := parseLibraryChange(c.cmd, c.argv[2:], c.client)
 	var next script.Libraries
 	if text == "" {
 		h.host.WithScripts(func(cache *script.Cache) {
@@ -127,13 +126,13 @@ func (h *functionHandler) change(c *call) {
 }
 
 // previewLibraries returns the libraries as a transaction's queued commands will leave them.
-func previewLibraries(s script.Libraries, queued []queuedCommand, level kv.FormatLevel) script.Libraries {
+func previewLibraries(s script.Libraries, queued []queuedCommand, client *clientState) script.Libraries {
 	for i := range queued {
 		it := &queued[i]
 		if !it.cmd.storesCode || !it.cmd.Writes() || it.reply != nil { // SCRIPT LOAD and SCRIPT FLUSH are no writes
 			continue
 		}
-		if change, _, text := parseLibraryChange(it.cmd, it.argv[2:], level); text == "" {
+		if change, _, text := parseLibraryChange(it.cmd, it.argv[2:], client); text == "" {
 			if next, text := change(s); text == "" {
 				s = next
 			}

@@ -18,6 +18,7 @@ import (
 type stepHost struct {
 	handlers    *handlers
 	limits      *Limits
+	room        Room
 	cluster     *Cluster
 	checksSlots bool
 	modules     spec.ModuleAccess
@@ -32,7 +33,7 @@ func (h *handlers) chooseStepHost(client *clientState) *stepHost {
 	host := tx.host
 	if host == nil {
 		host = &stepHost{handlers: h, limits: client.limits, cluster: client.cluster, checksSlots: client.checksSlots, modules: client.hostModules}
-		host.level = client.level
+		host.level, host.room = client.level, client.room
 	}
 	if tx.open {
 		tx.host = host
@@ -52,6 +53,7 @@ func NewScriptHost(databases int) script.Host {
 func (h *stepHost) Run(store command.Store, db kv.DB, row *spec.Row, argv [][]byte) (reply command.Reply, selected kv.DB, effect func()) {
 	if h.nested == nil {
 		client := clientState{limits: h.limits, cluster: h.cluster, checksSlots: h.checksSlots, hostModules: h.modules, level: h.level}
+		client.room = h.room
 		h.nested = &nestedCall{handlers: h.handlers, client: client, copies: &h.copies}
 	}
 	n := h.nested

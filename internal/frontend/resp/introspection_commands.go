@@ -37,6 +37,9 @@ func commandInfo(c *call) {
 		} else {
 			b = appendNull(b, c.client.Resp3)
 		}
+		if c.failIfLong(b) {
+			return
+		}
 	}
 	c.reply(b)
 }
@@ -62,6 +65,9 @@ func commandDocs(c *call) {
 	b := appendMap(c.buffer(), len(list), c.client.Resp3)
 	for _, cmd := range list {
 		b = cmd.appendDocs(appendBulkString(b, cmd.name), c.client.moduleAccess(), c.client.Resp3)
+		if c.failIfLong(b) {
+			return
+		}
 	}
 	c.reply(b)
 }

@@ -28,7 +28,7 @@ const (
 // DBSIZE and DS KEYS build on it.
 type keyListing struct {
 	kind     listingKind
-	maxReply int                    // Limits.MaxReply
+	maxReply int                    // see clientState.countListingBytes
 	match    []byte                 // glob pattern; nil matches all keys
 	selects  func(*wire.Entry) bool // nil selects all keys
 	hides    bool                   // see clientState.hidesIndexes
@@ -46,7 +46,7 @@ type keyListing struct {
 }
 
 func newListing(kind listingKind, client *clientState) *keyListing {
-	return &keyListing{kind: kind, maxReply: client.limits.MaxReply, hides: client.hidesIndexes(), span: wholeDatabase}
+	return &keyListing{kind: kind, maxReply: client.countListingBytes(), hides: client.hidesIndexes(), span: wholeDatabase}
 }
 
 var wholeDatabase = command.KeyRange{Width: kv.Partitions, Keys: keysPerRange}
@@ -61,6 +61,7 @@ func (l *keyListing) mustFail() bool { return l.errText != "" || l.fault != faul
 func (l *keyListing) sendRequests(w *requestWriter) {
 	if l.runnable() {
 		l.state, l.span.Pattern = listingWaits, l.match
+		l.maxReply = w.client.countListingBytes() // other listings may have grown
 		w.listRange(&l.span)
 	}
 }

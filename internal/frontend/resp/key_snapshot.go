@@ -29,7 +29,7 @@ const (
 	readsPages
 )
 
-// pageShare is the fraction of Limits.MaxReply that is read between two requests for changes.
+// pageShare is the fraction of keyListing.maxReply that is read between two requests for changes.
 const pageShare = 8
 
 // rangeBytes is added for each range, because a pattern can make its page short however long it takes.

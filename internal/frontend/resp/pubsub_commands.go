@@ -23,7 +23,8 @@ func subscriptionKind(c *commandSpec) pubsub.Kind {
 	return pubsub.Channel
 }
 
-const errSubscriptionLimit = "ERR the subscriptions of all clients exceed the memory limit of 64 MiB"
+const errSubscriptionLimit = "ERR the subscriptions of all clients exceed the memory limit of 64 MiB, " +
+	"or their share of the router's memory limit"
 
 func (h *pubsubHandler) subscribe(c *call) {
 	k, b := subscriptionKind(c.cmd), c.buffer()

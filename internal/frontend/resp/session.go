@@ -314,6 +314,7 @@ func (s *Session) parse(b []byte) int {
 		s.parser.limits = s.client.limits // DS ANYSIZE and RESET change them
 		result := s.parser.next(b[from:], s.client.authenticated)
 		if result == parseIncomplete {
+			s.skipIfTooLarge()
 			return from + s.parser.takeSkipped()
 		}
 		if !s.execute(result, b[from:]) {

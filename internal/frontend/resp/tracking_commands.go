@@ -60,6 +60,9 @@ func (h *trackingHandler) configure(c *call) {
 			c.fail(text)
 			return
 		}
+		if len(t.prefixes) > 0 && !c.keep(&c.client.kept.prefixes, c.estimateState(prefixBytes)) {
+			return
+		}
 		t.on = true
 		if t.broadcast {
 			if t.prefixes = slices.Concat(h.options.prefixes, t.prefixes); len(t.prefixes) == 0 {
@@ -83,6 +86,9 @@ func (h *trackingHandler) configure(c *call) {
 func (h *trackingHandler) setOptions(t trackingOptions) {
 	h.options, h.scriptKeys = t, nil
 	h.tracked = false
+	if !t.on {
+		h.client.kept.prefixes = 0
+	}
 	subs := &h.client.Subscriptions
 	subs.Tracking, subs.Broadcast, subs.RedirectBroken, subs.Redirect = t.on, t.broadcast, false, int64(t.redirect)
 	h.client.updateChecks()

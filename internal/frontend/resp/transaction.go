@@ -248,6 +248,9 @@ func (h *transactionHandler) exec(c *call) {
 	in.Statements, in.Watched = parts, m.watching
 	in.Shared = true // the queued commands have their own copies of the values
 	c.countKeys(parts)
+	if m.watching {
+		c.client.kept.watches = 0
+	}
 	if c.takesTurn {
 		in.Op = step.OpTurn
 	}

@@ -82,6 +82,7 @@ func (s *Server) addConn(c *Conn) bool {
 		return false
 	}
 	s.mu.conns[c.id] = c
+	s.memory.connections.Store(int64(len(s.mu.conns)))
 	return true
 }
 

@@ -1,10 +1,6 @@
 package respserver
 
-import (
-	"sync/atomic"
-
-	"github.com/distributedstorage/ds/internal/coord/step"
-)
+import "sync/atomic"
 
 const (
 	// exemptCommandBytes is what the pending commands of any connection may use: about 32 short ones.
@@ -45,16 +41,4 @@ func (c *Conn) limitCommandsLocked() {
 	b := &c.server.commands
 	unused := max(0, b.limit.Load()-b.used.Load())
 	c.mu.session.LimitCommands(int(exemptCommandBytes + c.mu.commandCharge + unused/2))
-}
-
-// ClientBytes returns the value for step.Effects.ClientBytes.
-func (s *Server) ClientBytes() int64 {
-	return s.requests.used() + s.commands.used.Load() + s.replies.used.Load() - s.replies.lent.Load()
-}
-
-// ShareMemory fits the budgets for requests and commands to step.Effects.FreeBytes. The reply budget keeps its
-// size, because it is enforced by disconnecting clients.
-func (s *Server) ShareMemory(free int64) {
-	s.requests.share(free)
-	s.commands.limit.Store(step.ShareOf(s.commands.configured, s.commands.used.Load(), free))
 }

@@ -12,7 +12,7 @@ import (
 func TestPendingCommandsAreLimited(t *testing.T) {
 	const clients, commands = 4, 1000
 	s, e := startPort(t, func(c *Config) { c.Settings.RequestBytes = minCommandBudget })
-	s.ShareMemory(0)
+	s.ShareMemory(1<<30, 0)
 	e.holdReplies()
 	var all []*testClient
 	pending := 0

@@ -77,7 +77,7 @@ func (m *model) beginSlowUpload() {
 	b.charge(m.slowUpload, requestUsage{bytes: b.configured})
 	b.mayRead(m.slowUpload, nextInput{})
 	if m.rand.IntN(2) == 0 {
-		m.server.ShareMemory(-1 << 30) // few grants fit then
+		m.server.ShareMemory(1<<30, -1<<30) // few grants fit then
 	}
 }
 

@@ -7,7 +7,7 @@ const (
 	shrinkAfter         = 5 // idle seconds after which a connection releases its buffers
 )
 
-// runReaper periodically closes stalled and idle connections, shrinks idle buffers, and checks the archive.
+// runReaper periodically closes stalled and idle connections, shrinks buffers and caches, and checks the archive.
 func (s *Server) runReaper() {
 	t := time.NewTicker(s.cfg.reapInterval)
 	defer t.Stop()
@@ -18,6 +18,7 @@ func (s *Server) runReaper() {
 		case now := <-t.C:
 			s.reapIdle(now.Unix())
 			s.closeStalled(monoMillis())
+			s.fitTables()
 			s.CheckArchive()
 		}
 	}

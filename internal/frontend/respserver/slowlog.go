@@ -3,10 +3,14 @@ package respserver
 import (
 	"math"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/distributedstorage/ds/internal/frontend/resp"
 )
+
+// maxLoggedName is the bytes that an entry keeps of its client's name.
+const maxLoggedName = 1 << 10
 
 // slowLog holds the entries of SLOWLOG, oldest first, and the LATENCY monitor.
 type slowLog struct {
@@ -38,6 +42,9 @@ func (h *host) SlowLogThreshold() int64 { return h.server().Settings().SlowLogMi
 func (h *host) AddSlowCommand(c resp.SlowCommand) {
 	if conn := h.server().findConn(c.Conn); conn != nil {
 		c.Addr = conn.addr
+	}
+	if len(c.Name) > maxLoggedName {
+		c.Name = strings.Clone(c.Name[:maxLoggedName])
 	}
 	l, limit := &h.slow, h.server().Settings().SlowLogLen
 	l.Lock()

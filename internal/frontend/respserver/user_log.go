@@ -47,7 +47,9 @@ func (u *users) persistLocked(changes int, additions []string) {
 		u.foldLocked()
 		return
 	}
-	l.store.saveChange(Change{userLogRow(l.rows), l.base, strings.Join(additions, "\n")})
+	row := strings.Join(additions, "\n")
+	l.store.saveChange(Change{userLogRow(l.rows), l.base, row})
+	u.mu.StoredBytes += len(row)
 	l.rows++
 	if l.timer == nil {
 		l.timer = time.AfterFunc(foldDelay, u.foldLog)
@@ -66,7 +68,7 @@ func (u *users) foldLog() {
 // foldLocked stores all users, and then deletes the log.
 func (u *users) foldLocked() {
 	l, all := &u.mu.log, u.mu.Snapshot()
-	l.base = ""
+	l.base, u.mu.StoredBytes = "", len(all)
 	if u.mu.Len() > maxUnloggedUsers {
 		all = logBaseMark + all
 		l.base = checksum(all)

@@ -9,9 +9,9 @@ const (
 	mapEntryBytes = 96
 )
 
-// Compile compiles a program, in bounded time and memory. positions may be nil; see UsesOnlyKeys.
-func Compile(source, chunk string, positions KeyPositions) (p *Program, err error) {
-	vm := NewVM(nil, 0)
+// Compile compiles a program, in bounded time and maxBytes of memory. positions may be nil; see UsesOnlyKeys.
+func Compile(source, chunk string, positions KeyPositions, maxBytes int) (p *Program, err error) {
+	vm := NewFixedVM(maxBytes)
 	var raised *Error
 	limit := vm.CatchLimit(func() {
 		raised = vm.try(func() {
@@ -20,6 +20,9 @@ func Compile(source, chunk string, positions KeyPositions) (p *Program, err erro
 			p.onlyKeys = positions != nil && usesOnlyKeys(tree, positions)
 		})
 	})
+	if limit == MeterLimit && maxBytes < MaxFixedBytes {
+		return nil, errors.New("the code is too large to compile within the router's memory limit; pass data as arguments")
+	}
 	if limit != "" {
 		return nil, errors.New("the code is too large to compile; pass data as arguments")
 	}

@@ -43,7 +43,7 @@ var testGlobals = Globals(nil)
 
 func execute(t testing.TB, source string, limits Limits) (result Value, err *Error, limit Limit) {
 	t.Helper()
-	p, compileErr := Compile(source, "=test", nil)
+	p, compileErr := Compile(source, "=test", nil, MaxFixedBytes)
 	if compileErr != nil {
 		t.Fatal(compileErr)
 	}
@@ -87,7 +87,7 @@ func TestNesting(t *testing.T) {
 		"f" + strings.Repeat("()", 10_000),
 		strings.Repeat("do ", 100_000) + strings.Repeat("end ", 100_000),
 	} {
-		if _, err := Compile(source, "=test", nil); err == nil || err.Error() != "test:1: "+errSyntaxDepth {
+		if _, err := Compile(source, "=test", nil, MaxFixedBytes); err == nil || err.Error() != "test:1: "+errSyntaxDepth {
 			t.Errorf("%.20s: %v", source, err)
 		}
 	}
@@ -99,7 +99,7 @@ func TestNesting(t *testing.T) {
 func BenchmarkOperation(b *testing.B) {
 	for name, source := range longRuns {
 		b.Run(strings.ReplaceAll(name, " ", "-"), func(b *testing.B) {
-			p, _ := Compile(source, "=test", nil)
+			p, _ := Compile(source, "=test", nil, MaxFixedBytes)
 			steps := int64(1)
 			for b.Loop() {
 				vm := NewVM(nil, 1)

@@ -120,7 +120,7 @@ func TestSharedLibrariesAreReadOnly(t *testing.T) {
 }
 
 func TestArithmeticDoesNotAllocate(t *testing.T) {
-	p, _ := Compile(`local s = 0 for i = 1, 10000 do if i > 5 then s = s + i % 7 * -i end end`, "=test", nil)
+	p, _ := Compile(`local s = 0 for i = 1, 10000 do if i > 5 then s = s + i % 7 * -i end end`, "=test", nil, MaxFixedBytes)
 	if n := testing.AllocsPerRun(1, func() { NewVM(nil, 1).Run(p) }); n > 10 {
 		t.Errorf("%v allocations", n)
 	}

@@ -60,9 +60,15 @@ type usage struct {
 }
 
 // fixedMeter bounds a VM that nothing can suspend or kill.
-type fixedMeter struct{ vm *VM }
+type fixedMeter struct {
+	vm       *VM
+	maxBytes int
+}
 
-const fixedSteps, fixedBytes = 10_000_000, 64 << 20
+const fixedSteps = 10_000_000
+
+// MaxFixedBytes is the memory of a VM without a meter.
+const MaxFixedBytes = 64 << 20
 
 func (m fixedMeter) Work(int) {
 	if m.vm.Steps() > fixedSteps {
@@ -70,7 +76,7 @@ func (m fixedMeter) Work(int) {
 	}
 }
 
-func (fixedMeter) Hold(bytes int64) bool { return bytes <= fixedBytes }
+func (m fixedMeter) Hold(bytes int64) bool { return bytes <= int64(m.maxBytes) }
 
 // SetLimits limits what the run uses from now on.
 func (vm *VM) SetLimits(l Limits) {

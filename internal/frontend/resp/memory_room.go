@@ -1,0 +1,137 @@
+package resp
+
+import (
+	"cmp"
+	"math"
+	"reflect"
+
+	"github.com/distributedstorage/ds/internal/command/script"
+)
+
+// Room is the part of the router's memory that a session may use, in bytes. Unlike Limits, it changes over time. A
+// zero field sets no limit.
+type Room struct {
+	Work    int // for what one command builds outside the core: its arguments, a compiled script or a reply
+	State   int // for Session.StateBytes
+	Listing int // for the keys that KEYS has collected
+}
+
+const errNoRoom = "ERR the command needs more memory than the router's memory limit leaves; nothing was done"
+
+const errNoStateRoom = "ERR the watched keys, blocking commands, tracking prefixes and names of all clients exceed " +
+	"their share of the router's memory limit"
+
+// SetRoom limits the memory of the following commands.
+func (s *Session) SetRoom(r Room) { s.client.room = r }
+
+func (r Room) countWorkBytes() int { return cmp.Or(r.Work, math.MaxInt) }
+
+// countCompilerBytes returns the memory in which a script or library must compile. The rest is for garbage.
+func (r Room) countCompilerBytes() int { return min(script.MaxCompilerBytes, r.countWorkBytes()/3*2) }
+
+// countReplyBytes returns the length of the longest reply that the session may build. It is copied as it grows, and
+// when it is sent.
+func (r Room) countReplyBytes() int { return r.countWorkBytes() / 8 }
+
+// failIfLong fails a command whose arguments have made its description of commands too long, and reports that.
+func (c *call) failIfLong(reply []byte) bool {
+	isLong := len(reply)-len(c.nestedReply) > c.client.room.countReplyBytes()
+	if isLong {
+		c.fail(errReplyTooLong)
+	}
+	return isLong
+}
+
+// countListingBytes returns the length of the longest listing of keys.
+func (c *clientState) countListingBytes() int {
+	return min(c.limits.MaxReply, cmp.Or(c.room.Listing, math.MaxInt))
+}
+
+const (
+	// An arriving command takes argumentBytes for each argument, and arrivingCopies times its length.
+	argumentBytes, arrivingCopies = 48, 3
+	// fewArguments is the number of arguments up to which the limits on keys and values bound a command.
+	fewArguments = 8
+)
+
+// skipIfTooLarge makes the parser discard an incomplete command that does not fit into the room.
+func (s *Session) skipIfTooLarge() {
+	p := &s.parser
+	if p.state == atStart || p.skipping || p.argc <= fewArguments || p.limits.admitsAnySize() {
+		return
+	}
+	if argumentBytes*p.argc+arrivingCopies*p.total > s.client.room.countWorkBytes() {
+		p.skipping, p.args, p.exceeded = true, nil, exceededLimit{text: errNoRoom}
+	}
+}
+
+// stateBytes is the memory that a client's commands have left in the router, beside its subscriptions.
+type stateBytes struct {
+	watches  int // the core drops them at EXEC or at the next first WATCH, and not at UNWATCH
+	blocking int
+	prefixes int
+}
+
+const (
+	// The memory of an entry, beside its name. A blocking command also reads each of its keys.
+	watchedKeyBytes, awaitedKeyBytes, prefixBytes = 512, 2560, 16
+	// stateCopies is how often such a name, or that of a client, is in memory.
+	stateCopies = 4
+)
+
+// estimateState returns the memory that the command leaves, if it keeps all its arguments.
+func (c *call) estimateState(entryBytes int) int {
+	return entryBytes*(len(c.argv)-1) + stateCopies*c.size
+}
+
+// StateBytes estimates the memory of the client's watched keys, blocking command, tracking prefixes and names.
+func (s *Session) StateBytes() int { return s.client.countStateBytes() }
+
+func (c *clientState) countStateBytes() int {
+	names := len(c.Name) + len(c.LibName) + len(c.LibVersion)
+	return c.kept.watches + c.kept.blocking + c.kept.prefixes + stateCopies*names
+}
+
+// hasStateRoom reports whether the client's state may grow by that many bytes.
+func (c *clientState) hasStateRoom(bytes int) bool {
+	return c.room.State == 0 || c.countStateBytes()+bytes <= c.room.State
+}
+
+// keep adds bytes to a field of clientState.kept, or fails the command and returns false.
+func (c *call) keep(field *int, bytes int) bool {
+	if !c.client.hasStateRoom(bytes) {
+		c.fail(errNoStateRoom)
+		return false
+	}
+	*field += bytes
+	return true
+}
+
+// keepWatches is keep for a WATCH. The first one replaces the keys of the earlier ones.
+func (c *call) keepWatches(isFurther bool) bool {
+	watches, growth := &c.client.kept.watches, c.estimateState(watchedKeyBytes)
+	if !isFurther {
+		growth -= *watches
+	}
+	return c.keep(watches, growth)
+}
+
+// setName sets one of the client's names, and returns an error reply or "".
+func (c *clientState) setName(field *string, name []byte) string {
+	if !c.hasStateRoom(stateCopies * (len(name) - len(*field))) {
+		return errNoStateRoom
+	}
+	*field = string(name)
+	return ""
+}
+
+var slotBytes = int(reflect.TypeFor[slot]().Size())
+
+// TrimBuffers frees the buffers that the session keeps for reuse, if they exceed that many bytes.
+func (s *Session) TrimBuffers(bytes int) {
+	q := &s.replies
+	kept := cap(s.input.buf) + cap(q.out) + slotBytes*len(q.slots) + argumentBytes*cap(s.argv)
+	if kept > bytes && !q.keepsOut {
+		s.Shrink()
+	}
+}

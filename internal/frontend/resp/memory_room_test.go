@@ -1,0 +1,117 @@
+package resp
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
+)
+
+// sendInPieces sends a command as a socket delivers it, and returns the reply.
+func (r *rig) sendInPieces(words ...string) string {
+	for piece := range slices.Chunk(encodeCommand(words...), 1000) {
+		r.feed(piece)
+	}
+	return r.takeOutput()
+}
+
+func repeatWord(word string, n int, before ...string) []string {
+	return append(before, slices.Repeat([]string{word}, n)...)
+}
+
+// Each kind of work doubles. It succeeds at first, and is refused before it has as many units as the room has bytes.
+func TestWorkFollowsRoom(t *testing.T) {
+	code := func(n int) string { return "local a = 0 " + strings.Repeat("a = a + 1 ", n) }
+	library := func(body string) []string {
+		return []string{"FUNCTION", "LOAD", "REPLACE", "#!lua name=l\n" + body + " redis.register_function('f', function() end)"}
+	}
+	for name, c := range map[string]struct {
+		unitBytes int // a lower bound
+		run       func(r *rig, n int) string
+	}{
+		"arguments": {40, func(r *rig, n int) string { return r.sendInPieces(repeatWord("", n, "RPUSH", "l")...) }},
+		"bytes": {2000, func(r *rig, n int) string {
+			return r.sendInPieces(repeatWord(strings.Repeat("x", 1000), n, "RPUSH", "l")...)
+		}},
+		"script":  {100, func(r *rig, n int) string { return r.call("SCRIPT", "LOAD", code(n)) }},
+		"library": {100, func(r *rig, n int) string { return r.call(library(code(n))...) }},
+		"library's run": {50, func(r *rig, n int) string {
+			return r.call(library(fmt.Sprintf("local t = {} for i = 1, %d do t[i] = {} end", n))...)
+		}},
+		"COMMAND DOCS": {1000, func(r *rig, n int) string { return r.call(repeatWord("set", n, "COMMAND", "DOCS")...) }},
+		"COMMAND INFO": {200, func(r *rig, n int) string { return r.call(repeatWord("set", n, "COMMAND", "INFO")...) }},
+		"replies of EXEC": {20_000, func(r *rig, n int) string {
+			r.call("CLIENT", "SETNAME", strings.Repeat("x", 10_000))
+			r.call("MULTI")
+			for range n {
+				r.call("CLIENT", "GETNAME")
+			}
+			return r.call("EXEC")
+		}},
+		"KEYS": {2000, func(r *rig, n int) string {
+			for i := range n {
+				r.call("SET", fmt.Sprintf("%01000d", i), "")
+			}
+			return r.call("KEYS", "*")
+		}},
+		"users": {1000, func(r *rig, n int) (reply string) {
+			for i := range n {
+				reply = r.call("ACL", "SETUSER", fmt.Sprint("u", i))
+			}
+			require.Equal(t, r.call("ACL", "SETUSER", "u0", "off"), okReply)
+			return reply
+		}},
+	} {
+		for _, room := range []int{256 << 10, 1 << 20} {
+			r := newRig(nil)
+			r.s.SetRoom(Room{Work: room, Listing: room / 3})
+			n := 1
+			for ; n*c.unitBytes < 4*room && !strings.Contains(c.run(r, n), "memory"); n *= 2 {
+			}
+			if bytes := n * c.unitBytes; bytes < room/32 || bytes >= 4*room {
+				t.Errorf("%s: with a room of %d bytes, the doubling ends at %d", name, room, n)
+			}
+			require.Equal(t, r.call("PING"), "+PONG\r\n")
+		}
+	}
+}
+
+func TestStateFollowsRoom(t *testing.T) {
+	const room = 20_000
+	refusal, long := "-"+errNoStateRoom+"\r\n", strings.Repeat("x", room/stateCopies*2/3)
+	for _, c := range []struct{ fills, frees []string }{
+		{[]string{"WATCH " + long}, []string{"MULTI", "EXEC"}},
+		{[]string{"WATCH " + long, "UNWATCH"}, []string{"WATCH k"}}, // the core keeps the keys until then
+		{[]string{"CLIENT TRACKING ON BCAST PREFIX " + long}, []string{"CLIENT TRACKING OFF"}},
+		{[]string{"CLIENT TRACKING ON BCAST PREFIX " + long}, []string{"RESET"}},
+		{[]string{"CLIENT SETNAME " + long}, []string{"CLIENT SETNAME a"}},
+		{[]string{"HELLO 2 SETNAME " + long}, []string{"RESET"}},
+		{[]string{"CLIENT SETINFO lib-ver " + long}, []string{"CLIENT SETINFO lib-ver 1"}},
+	} {
+		r := newRig(nil)
+		r.s.SetRoom(Room{State: room})
+		require.Equal(t, r.call(strings.Fields(c.fills[0]+long)...), refusal)
+		require.Equal(t, r.s.StateBytes(), 0)
+		for _, line := range c.fills {
+			r.call(strings.Fields(line)...)
+		}
+		require.Equal(t, r.call("BLPOP", long, "0"), refusal)
+		for _, line := range c.frees {
+			r.call(strings.Fields(line)...)
+		}
+		for range 2 { // its reply frees its memory
+			require.Equal(t, r.call("BLPOP", long, "0"), "*-1\r\n")
+		}
+	}
+}
+
+func TestTrimBuffers(t *testing.T) {
+	r := newRig(nil)
+	r.sendInPieces("ECHO", strings.Repeat("x", 30_000))
+	r.s.TrimBuffers(1 << 20)
+	require.Equal(t, cap(r.s.replies.out) > 0, true)
+	r.s.TrimBuffers(30_000)
+	require.Equal(t, cap(r.s.input.buf)+cap(r.s.replies.out), 0)
+}

@@ -1,0 +1,132 @@
+package respserver
+
+import (
+	"math"
+	"sync/atomic"
+
+	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/frontend/pubsub"
+	"github.com/distributedstorage/ds/internal/frontend/resp"
+)
+
+// The tables that clients fill have shares of the router's total. Caches also give way when no memory is free. The
+// other tables can't shrink, so they refuse to grow. Their limits ignore the free memory, because a large transaction
+// must not make another client's command fail.
+
+const (
+	// connectionBytes is the memory of a connection, with its socket.
+	connectionBytes = 16 << 10
+	// exemptStateBytes is the resp.Session.StateBytes that any connection may have.
+	exemptStateBytes = 8 << 10
+	// minBufferBytes is what any connection may keep of its buffers.
+	minBufferBytes = 8 << 10
+	// maxOutboxBuffer is the largest buffer that a connection's outbox keeps.
+	maxOutboxBuffer = 64 << 10
+
+	// The fractions of the total: for tracked keys and again for their timers, for compiled scripts, for idle buffers,
+	// and the least that subscriptions and state leave to one command.
+	trackingShare, scriptShare, bufferShare, workShare = 4, 2, 8, 4
+	// Listings of keys have this fraction of the room for a command, together. Each one has at least the second.
+	listingShare, minListingShare = 3, 128
+	// evictionShare is the fraction of its budget by which tracking shrinks at a time. Each eviction sends a message.
+	evictionShare = 8
+)
+
+// memoryShare holds the figures from which the limits of the tables follow, in bytes.
+type memoryShare struct {
+	total, free atomic.Int64 // see step.Effects; total is unlimitedBytes if the router has none
+	connections atomic.Int64 // their number
+	state       atomic.Int64 // of all sessions, beyond exemptStateBytes each
+
+	subscriptions, caches atomic.Int64 // as of the latest fitTables; caches includes durable code
+}
+
+const unlimitedBytes = math.MaxInt / 4
+
+func (m *memoryShare) init(total int64) {
+	if total == 0 {
+		total = unlimitedBytes
+	}
+	m.total.Store(total)
+	m.free.Store(total)
+}
+
+// countRoom returns the memory for one command, and that by which subscriptions and state may still grow.
+func (m *memoryShare) countRoom() (work, growth int64) {
+	total := m.total.Load()
+	work = max(total-m.subscriptions.Load()-m.state.Load(), total/workShare)
+	return work, work - total/workShare
+}
+
+// ClientBytes returns the value for step.Effects.ClientBytes.
+func (s *Server) ClientBytes() int64 {
+	m := &s.memory
+	tables := connectionBytes*m.connections.Load() + m.state.Load() + m.subscriptions.Load() + m.caches.Load()
+	return tables + s.requests.used() + s.commands.used.Load() + s.replies.used.Load() - s.replies.lent.Load()
+}
+
+// ShareMemory takes step.Effects.TotalBytes and FreeBytes, and fits the budgets for requests and commands to them. The
+// reply budget keeps its size, because it is enforced by disconnecting clients.
+func (s *Server) ShareMemory(total, free int64) {
+	s.memory.total.Store(total)
+	s.memory.free.Store(free)
+	s.requests.share(free)
+	s.commands.limit.Store(step.ShareOf(s.commands.configured, s.commands.used.Load(), free))
+}
+
+// fitTables sets the limits of the broker's tables and of the script cache, and records their sizes. Call it with
+// no lock held.
+func (s *Server) fitTables() {
+	m := &s.memory
+	total, free := m.total.Load(), m.free.Load()
+	var caches int
+	s.withBroker(func(b *pubsub.Broker) {
+		budget, used := min(pubsub.MaxTrackedBytes, total/trackingShare), int64(max(b.TrackedBytes()))
+		b.LimitTrackedBytes(int(max(step.ShareOf(budget, used, free), used-max(budget, used)/evictionShare)))
+		keys, timers := b.TrackedBytes()
+		caches = keys + timers
+
+		m.subscriptions.Store(int64(b.SubscriptionMemory()))
+		_, growth := m.countRoom()
+		b.LimitSubscriptionMemory(b.SubscriptionMemory() + int(growth))
+	})
+	s.Deliver()
+
+	s.scripts.Lock()
+	defer s.scripts.Unlock()
+	budget := min(script.MaxCompiledBytes, total/scriptShare)
+	s.scripts.LimitCompiled(int(step.ShareOf(budget, int64(s.scripts.CompiledBytes()), free)))
+	m.caches.Store(int64(caches + s.scripts.CompiledBytes() + s.scripts.CountDurableBytes()))
+}
+
+// setRoomLocked sets the memory that the session's next commands may use.
+func (c *Conn) setRoomLocked() {
+	work, growth := c.server.memory.countRoom()
+	replies := &c.server.replies
+	othersExcess := max(0, -replies.unused(replies.used.Load()-c.mu.replyCharge))
+	c.mu.session.SetRoom(resp.Room{
+		Work: int(work), State: int(exemptStateBytes + c.mu.stateCharge + growth),
+		Listing: int(max(work/listingShare-othersExcess, work/minListingShare, 1)),
+	})
+}
+
+// chargeStateLocked sets the connection's charge for a resp.Session.StateBytes.
+func (c *Conn) chargeStateLocked(bytes int) {
+	now := int64(max(0, bytes-exemptStateBytes))
+	if now != c.mu.stateCharge {
+		c.server.memory.state.Add(now - c.mu.stateCharge)
+		c.mu.stateCharge = now
+	}
+}
+
+// trimBuffersLocked limits the buffers that the connection keeps for reuse to an equal part of their share.
+func (c *Conn) trimBuffersLocked() {
+	m := &c.server.memory
+	bytes := int(max(minBufferBytes, m.total.Load()/bufferShare/max(1, m.connections.Load())))
+	c.mu.session.TrimBuffers(bytes)
+	if outbox := min(maxOutboxBuffer, bytes/4); outbox != c.mu.outboxBuffer {
+		c.mu.outboxBuffer = outbox
+		c.out.SetMaxIdleBuffer(outbox)
+	}
+}

@@ -1,0 +1,102 @@
+package respserver
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/frontend/pubsub"
+	"github.com/distributedstorage/ds/internal/frontend/resp"
+	"github.com/distributedstorage/ds/internal/test/require"
+)
+
+func startPortWithTotal(t *testing.T, total int64) *Server {
+	s, _ := startPort(t, func(c *Config) { c.Settings.Core.TotalBytes = total })
+	return s
+}
+
+func TestCachesFollowTotal(t *testing.T) {
+	for _, total := range []int64{256 << 10, 1 << 20} {
+		s := startPortWithTotal(t, total)
+		s.withBroker(func(b *pubsub.Broker) {
+			b.Track(1, pubsub.Tracker{})
+			for i := range total / 100 {
+				b.TrackKey(1, fmt.Appendf(nil, "%0100d", i))
+			}
+		})
+		for i := range total / 1000 {
+			code, _ := script.Compile(fmt.Appendf(nil, "return %-1000d", i))
+			(*host)(s).WithScripts(func(c *script.Cache) { c.Add(code) })
+		}
+		expectUse := func(want int64) {
+			t.Helper()
+			for range evictionShare {
+				s.fitTables()
+			}
+			if used := s.ClientBytes(); used > want || used < want*9/10 {
+				t.Errorf("caches use %d bytes of %d, want about %d", used, total, want)
+			}
+		}
+		expectUse(total/trackingShare + total/scriptShare)
+		s.ShareMemory(total, -total)
+		expectUse((total/trackingShare + total/scriptShare) / 4)
+	}
+}
+
+func TestSubscriptionsFollowTotal(t *testing.T) {
+	for _, total := range []int64{256 << 10, 1 << 20} {
+		s := startPortWithTotal(t, total)
+		s.ShareMemory(total, -total) // which must not matter
+		s.fitTables()
+		s.withBroker(func(b *pubsub.Broker) {
+			for i := int64(0); i < total/100 && b.Subscribe(1, pubsub.Channel, fmt.Sprint(i)); i++ {
+			}
+		})
+		s.fitTables()
+		if used := s.ClientBytes(); used < total/2 || used > total {
+			t.Errorf("subscriptions use %d bytes of %d", used, total)
+		}
+	}
+}
+
+// Clients share the room for their state. One that needs little is never refused.
+func TestStateFollowsTotal(t *testing.T) {
+	const total = 256 << 10
+	s := startPortWithTotal(t, total)
+	setName := "CLIENT SETNAME " + strings.Repeat("x", total/8)
+	first, second := dial(t, s), dial(t, s)
+	first.expect(setName, "+OK")
+	first.expect("PING", "+PONG")
+	second.send(setName + "\r\n")
+	if reply := second.line(); !strings.Contains(reply, "memory limit") {
+		t.Errorf("the second name gets %q", reply)
+	}
+	s.ShareMemory(1, 0)
+	second.expect("CLIENT SETNAME short", "+OK")
+	s.ShareMemory(total, 0)
+	s.connections()[0].close(reasonKilled)
+	require.Eventually(t, "the teardown", func() bool { return s.ConnCount() == 1 })
+	require.Equal(t, s.ClientBytes(), connectionBytes)
+	second.expect(setName, "+OK")
+}
+
+// A listing gets what the replies of other clients leave.
+func TestListingsShareRoom(t *testing.T) {
+	const total = 256 << 10
+	s := startPortWithTotal(t, total)
+	k, key := dial(t, s), strings.Repeat("x", total/16)
+	k.expect("SET "+key+" v", "+OK")
+	k.expect("KEYS *", "*1", fmt.Sprint("$", len(key)), key)
+	s.replies.used.Add(s.replies.limit + total/listingShare)
+	k.send("KEYS *\r\n")
+	if reply := k.line(); !strings.Contains(reply, "memory limit") {
+		t.Errorf("KEYS gets %q", reply)
+	}
+}
+
+func TestSlowLogClipsNames(t *testing.T) {
+	h := (*host)(startPortWithTotal(t, 0))
+	h.AddSlowCommand(resp.SlowCommand{Name: strings.Repeat("x", 1<<20)})
+	require.Equal(t, len(h.SlowLog()[0].Name), maxLoggedName)
+}

@@ -107,7 +107,8 @@ func (m memoryPlan) heapBytes(live int64) int64 {
 // and then that of garbage, even if the collector must then run all the time.
 func (m memoryPlan) heapLimit(usual, live, indexer int64) int64 {
 	needed := min(m.heapBytes(live), int64(m-codeBytes)-indexer)
-	return max(min(usual, int64(m/4*3)-indexer), needed)
+	ample := max(usual, needed+int64(m/16))
+	return max(min(ample, int64(m/4*3)-indexer), needed)
 }
 
 // liveHeap is the size of the process's heap after the latest garbage collection, and indexerMemory is what its

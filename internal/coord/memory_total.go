@@ -1,6 +1,8 @@
 package coord
 
 import (
+	"math"
+
 	"github.com/distributedstorage/ds/internal/coord/rounds"
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
@@ -55,6 +57,7 @@ func countTxnRoom(cfg *step.Config, takenBytes int64) int64 {
 func (c *Core) shareMemory() {
 	cfg, w, e := &c.base.Config, &c.work, c.base.Effects
 	if cfg.TotalBytes == 0 {
+		w.TxnSpare = math.MaxInt64
 		w.Fetched.Share(int64(cfg.Trees.CacheBytes), c.base.Time.MonoMillis)
 		return
 	}
@@ -77,6 +80,8 @@ func (c *Core) shareMemory() {
 	txnBudget, txnRoom := w.TxnBudget(), countTxnRoom(cfg, e.IndexerBytes-e.SpareBytes)
 	w.TxnCeded = txnBudget - step.ShareOf(txnBudget, 0, txnRoom)
 	w.TxnWithheld = txnBudget - step.ShareOf(txnBudget, 0, txnRoom-table)
+	w.TxnSpare = max(0, txnRoom-max(table, cfg.TableBudget/step.GuaranteedShare)-txnBudget)
+	e.TxnRoom = txnBudget - w.TxnCeded + w.TxnSpare
 	e.FreeBytes = free
 	e.TotalBytes = max(total+e.SpareBytes, totalBytes(cfg)/step.GuaranteedShare)
 }

@@ -31,6 +31,7 @@ type queueRig struct {
 	links   step.LinkID           // added to the link of each server
 
 	onReply func(step.Reply)               // replaces replies, unless it is nil
+	onStep  func()                         // follows each step, unless it is nil
 	onFrame func(step.LinkID, *wire.Frame) // sees each request to a server, unless it is nil
 }
 
@@ -64,6 +65,9 @@ func (q *queueRig) input(line string) step.Input {
 // deliver steps the core once, and queues the responses of the servers and the journal.
 func (q *queueRig) deliver(in ...step.Input) {
 	q.step(in...)
+	if q.onStep != nil {
+		q.onStep()
+	}
 	require.NoError(q.t, q.core.auditOperations())
 	for _, r := range q.e.Replies {
 		if q.onReply != nil {

@@ -114,7 +114,11 @@ type eventObserver struct {
 
 // observe turns a core event into a metric, a log line and an entry on the ops page. No other code does.
 func (o *eventObserver) observe(e *step.Event) {
-	o.metrics.events[e.Kind].Inc()
+	if e.Kind.IsCounted() {
+		o.metrics.events[e.Kind].Add(float64(e.N))
+	} else {
+		o.metrics.events[e.Kind].Inc()
+	}
 	if o.cfg.Leadership != nil && e.Kind == step.EventFenced && sessions.Fenced(e.N) == sessions.FencedReplaced {
 		o.fatal.set(ErrReplaced)
 	}

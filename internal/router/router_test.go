@@ -111,7 +111,7 @@ func echo(in *step.Input, e *step.Effects) {
 	reply := step.Reply{Code: command.Bulk, Conn: in.Conn, Tag: in.Tag, Bytes: step.Range{From: from, To: uint32(len(e.Bytes))}}
 	if len(in.Value) == 0 && in.Op == step.OpCommand && in.Cmd == nil {
 		reply.Code, reply.Fault = step.ReplyFault, fault.Busy
-		e.Events = append(e.Events, step.Event{Kind: step.EventHinted, Server: 1}, step.Event{Kind: step.EventServerDown})
+		e.Events = append(e.Events, step.Event{Kind: step.EventHinted, Server: 1, N: 1}, step.Event{Kind: step.EventServerDown})
 	}
 	e.Replies = append(e.Replies, reply)
 }

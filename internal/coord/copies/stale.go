@@ -22,7 +22,7 @@ func (k *Responses) FindStale(f *Facts, found kv.Head) (l Staleness) {
 	newer := found.Newer(hint.Head)
 	settled := f.History.isSettled(found.Version)
 	for i := range k.Of.All() {
-		c := &k.Copies[i]
+		c := k.Copy(i)
 		bit := reqtable.Copies(1) << i
 		owed, responded := hint.Owed&bit != 0, c.State >= None
 		head := f.unlessFlushed(c.Head)

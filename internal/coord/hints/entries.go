@@ -3,12 +3,14 @@ package hints
 import (
 	"encoding/binary"
 
+	"github.com/distributedstorage/ds/internal/coord/copies"
 	"github.com/distributedstorage/ds/internal/coord/peers"
 	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
 // putEntry writes a request table entry to the journal. Its value has a separate row.
@@ -22,6 +24,18 @@ func (c *Hints) putEntry(s *reqtable.Slot) {
 func (c *Hints) putEntryRow(s *reqtable.Slot) {
 	var row [rows.EntrySize]byte
 	c.Journal.Put(c.EntryKey(s), appendEntry(row[:0], s))
+}
+
+// MeasureRows returns the number of rows of a hint for o's record, and the bytes that the journal copies for them.
+func MeasureRows(o *copies.Write) (count, bytes int) {
+	key := rows.HintKeyOverhead + len(o.Key)
+	switch {
+	case o.Head.Kind != kv.Live:
+		return 1, key + rows.EntrySize
+	case o.Frozen || len(o.Value) > wire.LargeValue:
+		return 2, 2*key + rows.EntrySize
+	}
+	return 2, 2*key + rows.EntrySize + len(o.Value)
 }
 
 func appendEntry(b []byte, s *reqtable.Slot) []byte {

@@ -41,9 +41,10 @@ type groupedHints struct {
 }
 
 // mayJoinGroup reports whether the hint for o's record goes to a group row. One that will probably outlive o does
-// not, or the journal would write it twice. Nor does a large or frozen value, which its own row takes without a copy.
+// not, or the journal would write it twice. Nor does a long value that its own row takes without a copy.
 func (c *Hints) mayJoinGroup(o *copies.Write) bool {
-	if !o.InCommitGroup || c.Peers.Format.Level < groupRowLevel || len(o.Value) > wire.LargeValue || o.Frozen {
+	savesCopy := len(o.Value) > wire.LargeValue || o.Frozen && c.Journal.IsLong(o.Value)
+	if !o.InCommitGroup || c.Peers.Format.Level < groupRowLevel || savesCopy {
 		return false
 	}
 	_, collides := c.grouped.members[o.Hash]

@@ -163,7 +163,7 @@ func (c *Hints) replaceRows(o *copies.Write, s *reqtable.Slot, hadEntryRow, hadV
 		c.Journal.Del(c.EntryKey(s))
 	}
 	switch {
-	case s.Record && o.Frozen:
+	case s.Record && !joins && o.Frozen:
 		c.Journal.PutShared(c.ValueKey(s), o.Value)
 	case s.Record && !joins:
 		c.Journal.PutValue(c.ValueKey(s), o.Value)
@@ -192,11 +192,11 @@ func (c *Hints) emitHintEvents(s *reqtable.Slot, before reqtable.Copies) {
 	p := s.Hash.Partition()
 	for i := range c.AllCopies(p).All() {
 		if (s.Owed &^ before).Has(i) {
-			c.Event(step.Event{Kind: step.EventHinted, Server: c.Peers.ServerOf(p, i).Number, DB: s.DB, Partition: p})
+			c.CountEvent(step.Event{Kind: step.EventHinted, Server: c.Peers.ServerOf(p, i).Number, DB: s.DB})
 		}
 	}
 	if s.Acked == 0 && s.Owed == c.AllCopies(p) {
-		c.Event(step.Event{Kind: step.EventBuffered, DB: s.DB, Partition: p})
+		c.CountEvent(step.Event{Kind: step.EventBuffered, DB: s.DB})
 	}
 }
 

@@ -194,7 +194,7 @@ func (k *keyFixture) checkCapacity(event string) string {
 		next.Kind = kv.Live
 	}
 	o, seen := &copies.Write{Hash: k.hash, Key: name}, &copies.Responses{}
-	seen.Copies[0].Head, seen.Copies[1].Head = old, old
+	seen.Copy(0).Head, seen.Copy(1).Head = old, old
 	switch {
 	case strings.Contains(event, "drains"):
 		o.Growth = kv.Drains

@@ -130,7 +130,7 @@ func (o *Op) seesCollection() bool {
 func (o *Op) seesType(matches func(kv.Type) bool) bool {
 	sees := matches(o.Found.Type) || matches(o.Responses.HintAtStart.Head.Type)
 	for i := range o.Responses.Of.All() {
-		k := &o.Responses.Copies[i]
+		k := o.Responses.Copy(i)
 		if k.Corrupt {
 			return false
 		}

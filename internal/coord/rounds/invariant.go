@@ -42,7 +42,7 @@ func (c *Rounds) checkServedVersion(o *Op, r *Request) {
 func (c *Rounds) assertBasis(o *Op) {
 	heard := 0
 	for i := range o.Responses.Of.All() {
-		if has := &o.Responses.Copies[i]; has.State >= copies.None && !(has.Corrupt && has.Head.Newer(o.Found)) {
+		if has := o.Responses.Copy(i); has.State >= copies.None && !(has.Corrupt && has.Head.Newer(o.Found)) {
 			if heard++; has.Authoritative {
 				return
 			}

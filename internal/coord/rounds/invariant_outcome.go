@@ -146,7 +146,7 @@ func (t *Txn) assertFreshRun() {
 
 // recordFinalRecord checks the record that t's last run has left for a key, and adds its evidence to e.
 func (c *Txns) recordFinalRecord(t *Txn, h *LockedKey, e *evidence) {
-	o, rec := c.holder(h), &h.Record
+	o, rec := c.holder(h), h.Record
 	if rec.Writes > 0 && !c.needsWrite(o, rec) {
 		o.assertMaySkipDelete()
 	}

@@ -1,9 +1,6 @@
 package rounds
 
 import (
-	"slices"
-
-	"github.com/distributedstorage/ds/internal/coord/copies"
 	"github.com/distributedstorage/ds/internal/coord/pages"
 	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/coord/step"
@@ -165,6 +162,6 @@ func (c *writer) writeBack(o *Op, stale reqtable.Copies) {
 // The removal of that write's hint must be synced first. Otherwise the next start would serve the value
 // from the hint while the replicas keep the tombstone.
 func (c *writer) deletesSuspectWrite(o *Op) bool {
-	live := func(k copies.Copy) bool { return k.Head.Kind == kv.Live && k.Head.Version == o.Found.Version }
-	return o.Found.Kind == kv.Tombstone && c.History.Suspect.Any(o.Partition()) && slices.ContainsFunc(o.Responses.Copies[:], live)
+	live := func(h *kv.Head) bool { return h.Kind == kv.Live && h.Version == o.Found.Version }
+	return o.Found.Kind == kv.Tombstone && c.History.Suspect.Any(o.Partition()) && o.Responses.AnyHead(live)
 }

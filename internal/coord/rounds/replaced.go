@@ -3,9 +3,7 @@ package rounds
 import (
 	"bytes"
 	"math"
-	"slices"
 
-	"github.com/distributedstorage/ds/internal/coord/copies"
 	"github.com/distributedstorage/ds/internal/coord/pages"
 	"github.com/distributedstorage/ds/internal/coord/peers"
 	"github.com/distributedstorage/ds/internal/coord/reqtable"
@@ -140,7 +138,7 @@ func (c *Work) publishExpiry(o *Op, h *kv.Head) {
 func (o *Op) deletesUnreadCollection() bool {
 	is := func(h *kv.Head) bool { return h.Type != kv.TypeString && h.Expiry != 0 && h.Version == o.Found.Version }
 	return o.Found.Kind == kv.Tombstone &&
-		(is(&o.Responses.HintAtStart.Head) || slices.ContainsFunc(o.Responses.Copies[:], func(k copies.Copy) bool { return is(&k.Head) }))
+		(is(&o.Responses.HintAtStart.Head) || o.Responses.AnyHead(is))
 }
 
 // isProvisional reports whether a write from before a crash may still replace the record that o has read,

@@ -54,10 +54,13 @@ func (p *Pool[T]) Each(f func(*T)) {
 	}
 }
 
+// forgetPeak makes the next Trim ignore the objects that were needed until now.
+func (p *Pool[T]) forgetPeak() { p.peak = 0 }
+
 // Trim releases the memory that a burst has left behind. If less than half of the objects were needed since
 // the last call, it drops the chunks that have no slot in use, and first calls dropping for their objects.
 func (p *Pool[T]) Trim(dropping func(*T)) {
-	peak, objects := p.peak, 0
+	peak, objects := max(p.peak, p.Live), 0
 	p.peak = p.Live
 	for _, chunk := range p.chunks {
 		if chunk != nil {

@@ -32,9 +32,7 @@ func (r *Request) uses(match func(kv.DB) bool) bool {
 }
 
 func (t *Txn) uses(match func(kv.DB) bool) bool {
-	flushes := func(p Statement) bool {
-		return p.Do == nil && p.Script == nil && (p.DB == step.AllDatabases || match(p.DB))
-	}
+	flushes := func(p Statement) bool { return p.flushes() && (p.DB == step.AllDatabases || match(p.DB)) }
 	return t.open || slices.ContainsFunc(t.Statements, flushes) || slices.ContainsFunc(t.Keys, func(h *LockedKey) bool { return match(h.DB) })
 }
 

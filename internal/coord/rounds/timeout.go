@@ -51,7 +51,7 @@ func (c *writer) otherCopyAccepts(o *Op, copy int) bool {
 func (c *Rounds) OnTimeout(t *peers.Call, s *peers.Server) {
 	c.Peers.Cancel(s, t.RequestID)
 	if o := c.Work.opFor(t); o != nil && o.Phase == PhaseFetch {
-		o.Responses.Copies[t.Copy].Hung = true
+		o.Responses.Copy(int(t.Copy)).Hung = true
 	}
 	c.OnDisconnect(t, s)
 }
@@ -86,7 +86,7 @@ func (c *Rounds) YieldMemory(t *peers.Call, s *peers.Server) bool {
 		return true
 	}
 	c.Peers.Cancel(s, t.RequestID)
-	o.Responses.Copies[t.Copy].LateFetch = false
+	o.Responses.Copy(int(t.Copy)).LateFetch = false
 	c.Work.FreeMemory(o)
 	o.Retries = 0 // the timeout limits these attempts
 	c.reads.restartRead(o)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
@@ -20,12 +21,14 @@ import (
 // for its locks, and a value that does not fit is dropped and fetched again after a grant.
 
 const (
-	// lockBytes is the memory of a locked key without its name and value: a LockedKey, an Op and a Request.
-	// writeBytes is what a write adds: its hint, events and journal rows.
-	lockBytes, writeBytes = 1280, 512
-	// keyCopies, writeCopies and replyCopies are how often a name, a written value and a reply are in memory.
-	// A written value is in its record, its operation, the step's effects and the journal's batch.
-	keyCopies, writeCopies, replyCopies = 4, 4, 2
+	// lockBytes is the memory of a locked key without its name and value: a LockedKey, its record and an Op. After
+	// the commit, a hint and its journal rows take the place of the record.
+	lockBytes = 1024
+	// statementBytes and argumentBytes are the memory of a statement, and of each use of a key in one.
+	statementBytes, argumentBytes = 160, 80
+	// keyCopies, writeCopies and replyCopies are how often a locked name, a write and a reply are in memory.
+	// A write is in its record and in the journal's batch.
+	keyCopies, writeCopies, replyCopies = 2, 2, 2
 	// notificationBytes is the memory of a keyChange and of its step.Change.
 	notificationBytes = 256
 	// A transaction is small up to 1/smallShare of the budget. The reserve is 1/reserveShare of it.
@@ -60,6 +63,26 @@ type txnMemory struct {
 }
 
 func (m *txnMemory) used() int64 { return m.locks + m.values + m.run + m.reply }
+
+// estimateStatements returns the memory of a transaction's statements without their values.
+func estimateStatements(statements []step.Statement) (bytes int64) {
+	for i := range statements {
+		bytes += statementBytes
+		for _, key := range statements[i].Keys {
+			bytes += argumentBytes + int64(len(key))
+		}
+	}
+	return bytes
+}
+
+// measureWrite returns the bytes of a key's write. Its name is in both rows of its hint.
+func (c *Txns) measureWrite(h *LockedKey) int64 {
+	value := max(len(h.Record.Value), len(h.Record.Buf))
+	if h.Record.Tree() != 0 { // the transactions of a group share a burst
+		value = min(value, c.Config.Trees.MaxRecordBytes)
+	}
+	return int64(value + 2*len(h.Key) + rows.EntrySize)
+}
 
 func (m *txnMemory) addKey(h *LockedKey) { m.locks += lockBytes + keyCopies*int64(len(h.Key)) }
 
@@ -193,7 +216,7 @@ const budgetPerWrite = 4 << 10
 func (c *Txns) checkWriteCount(t *Txn) string {
 	limit, writes := max(c.Config.TxnWrites, int(c.Config.TxnBytes/budgetPerWrite)), 0
 	for i := 0; len(t.Keys) > limit && i < len(t.Keys); i++ {
-		if h := t.Keys[i]; c.needsWrite(c.holder(h), &h.Record) {
+		if h := t.Keys[i]; c.needsWrite(c.holder(h), h.Record) {
 			writes++
 		}
 	}

@@ -10,8 +10,9 @@ import (
 // Otherwise it would overflow the servers' lanes and miss their deadlines, and other clients would queue
 // behind it.
 
-// bytesPerRequest is how many bytes of a value count as one more request.
-const bytesPerRequest = 8 << 10
+// bytesPerRequest is how many bytes of a value count as one more request. Those that are copied to a lane count
+// copyWeight times, because no budget has that copy.
+const bytesPerRequest, copyWeight = 8 << 10, 4
 
 // window holds back the requests of one transaction or commit group.
 type window struct {
@@ -92,7 +93,7 @@ func (c *Txns) retryRead(o *Op) bool {
 }
 
 func (c *Txns) enterWindow(w *window, p pacedOp) {
-	weight := 1 + p.bytes/bytesPerRequest
+	weight := 1 + max(p.bytes, copyWeight*p.copiedBytes())/bytesPerRequest
 	w.inFlight += weight
 	p.o.window, p.o.weight = w, int32(weight)
 	c.Work.countCopy(p)

@@ -38,6 +38,10 @@ func (p *txnPool) take() *Txn {
 // retireTxn offers a transaction that has replied to the pool. No budget counts its spare memory, so a busy router
 // drops it, as Pool.KeepBuffer drops a buffer.
 func (c *Work) retireTxn(t *Txn) {
+	if int64(len(t.Keys))*lockBytes > t.memory.limit/modestShare { // nor does one count its operations any longer
+		c.Ops.forgetPeak()
+		c.trimAt = 0
+	}
 	p := &c.txns
 	keysEnded := t.keysUnsettled == 0 && len(t.window.backlog) == 0
 	unreferenced := t.state == txnDone && keysEnded && t.long == nil
@@ -71,7 +75,8 @@ func (t *Txn) reset() {
 		return recycleBuffer(b)
 	}
 	for _, h := range t.spare {
-		*h = LockedKey{Key: keep(h.Key), Record: command.Record{Buf: keep(h.Record.Buf)}}
+		*h = LockedKey{Key: keep(h.Key), Record: h.Record}
+		*h.Record = command.Record{Buf: keep(h.Record.Buf)}
 	}
 	for i := range t.Statements {
 		t.Statements[i].reset()

@@ -72,7 +72,7 @@ func (t *Txn) discardRun(n int) {
 	}
 	t.Keys = slices.Delete(t.Keys, n, len(t.Keys))
 	for _, h := range t.Keys {
-		h.Record = command.Record{}
+		*h.Record = command.Record{}
 	}
 	t.FlushedDBs, t.Notifications, t.source.id, t.memory.run, t.memory.reply = nil, nil, nil, 0, 0
 	t.memory.written = 0
@@ -162,7 +162,7 @@ func (c *Txns) runCommand(t *Txn, p *Statement) command.Reply {
 	records, before, created := t.records[:len(p.Keys)], t.memory.run, int64(0)
 	for i, k := range p.Keys {
 		h := t.Keys[k]
-		if records[i] = &h.Record; h.Record.Writes == 0 {
+		if records[i] = h.Record; h.Record.Writes == 0 {
 			h.written = 0
 		}
 		if !p.Do.NoTouch {
@@ -184,14 +184,11 @@ func (c *Txns) runCommand(t *Txn, p *Statement) command.Reply {
 	reply := p.Do.Do(records, p.Args, &t.Env, onChange)
 	for _, k := range p.Keys {
 		if h := t.Keys[k]; h.Record.PartialReads > 0 && h.Op != noOp {
-			c.Work.Fetched.keepIfReadInPart(c.Base, c.holder(h), &h.Record)
+			c.Work.Fetched.keepIfReadInPart(c.Base, c.holder(h), h.Record)
 		}
 		if h := t.Keys[k]; h.Record.Modified() || h.Record.Live && h.Record.Writes > 0 { // not a DEL of nothing
-			n := int64(max(len(h.Record.Value), len(h.Record.Buf))) + writeBytes/writeCopies
-			if h.Record.Tree() != 0 { // the transactions of a group share a burst
-				n = min(n, int64(c.Config.Trees.MaxRecordBytes)+writeBytes/writeCopies)
-			}
-			c.RecordEdit(&h.Record)
+			n := c.measureWrite(h)
+			c.RecordEdit(h.Record)
 			t.Env.Cost, h.Record.Copied = t.Env.Cost+int64(h.Record.Copied/bytesPerWork), 0
 			c.countWritten(t, n-h.written)
 			t.memory.run, h.written = t.memory.run+writeCopies*(n-h.written), n
@@ -241,7 +238,7 @@ func (c *Txns) watch(t *Txn, p *Statement, conn step.ConnID) {
 	c.Work.Watches.begin(conn, &p.Args[0])
 	for _, k := range p.Keys {
 		h := t.Keys[k]
-		c.Work.Watches.Add(conn, h.DB, h.Hash, h.Key, &h.Record)
+		c.Work.Watches.Add(conn, h.DB, h.Hash, h.Key, h.Record)
 	}
 }
 
@@ -264,7 +261,7 @@ func (f *commandHost) Find(key []byte) *command.Record {
 	if f.c.acquire(t, []int{at}, known); at >= t.held {
 		return nil
 	}
-	return &h.Record
+	return h.Record
 }
 
 // ReserveReply implements command.Txn.

@@ -55,6 +55,14 @@ type Meta struct {
 // Put writes a row whose value is the concatenation of parts. It copies the key and the parts.
 func (c *Journal) Put(key []byte, parts ...[]byte) { c.emit(c.makePut(key, parts...)) }
 
+// Reserve makes room in the step's effects for operations with this many copied bytes, and for a few more.
+func (c *Journal) Reserve(operations, bytes int) {
+	const spareShare = 16
+	e := c.Effects
+	e.Journal = step.Grow(e.Journal, operations+operations/spareShare)
+	e.JournalBytes = step.Grow(e.JournalBytes, bytes+bytes/spareShare)
+}
+
 // A value is long from 1/longValueShare of Config.MaxStepCopyBytes on.
 const longValueShare = 64
 

@@ -103,3 +103,15 @@ func TestQueuedCallFindsALaterScript(t *testing.T) {
 	r.host.scripts.Add(code)
 	expect(t, oneLine(r.call("EXEC")), "*1 :7")
 }
+
+func TestStatementsMustFitTheRoom(t *testing.T) {
+	const room = 1 << 20
+	r := newRig(nil)
+	r.s.SetRoom(Room{Transaction: room})
+	r.call("MULTI")
+	r.feed([]byte(strings.Repeat("INCR n\r\n", room/100)))
+	require.Equal(t, strings.Count(r.takeOutput(), transactionLimitText(room)), 1)
+	expect(t, oneLine(r.call("EXEC")), "-"+errExecAbort)
+	expect(t, oneLine(r.call(strings.Fields("DEL"+strings.Repeat(" k", room/100))...)), "-"+transactionLimitText(room))
+	expect(t, r.transact("INCR n"), "*1 :1")
+}

@@ -11,9 +11,10 @@ import (
 // Room is the part of the router's memory that a session may use, in bytes. Unlike Limits, it changes over time. A
 // zero field sets no limit.
 type Room struct {
-	Work    int // for what one command builds outside the core: its arguments, a compiled script or a reply
-	State   int // for Session.StateBytes
-	Listing int // for the keys that KEYS has collected
+	Work        int // for what one command builds outside the core: its arguments, a compiled script or a reply
+	State       int // for Session.StateBytes
+	Listing     int // for the keys that KEYS has collected
+	Transaction int // for the statements of a transaction or multi-key command
 }
 
 const errNoRoom = "ERR the command needs more memory than the router's memory limit leaves; nothing was done"
@@ -40,6 +41,14 @@ func (c *call) failIfLong(reply []byte) bool {
 		c.fail(errReplyTooLong)
 	}
 	return isLong
+}
+
+// countTransactionBytes returns the most memory for the statements of a transaction or multi-key command.
+func (c *clientState) countTransactionBytes() int {
+	if c.room.Transaction == 0 || c.limits.admitsAnySize() {
+		return c.limits.MaxTransaction
+	}
+	return min(c.limits.MaxTransaction, c.room.Transaction)
 }
 
 // countListingBytes returns the length of the longest listing of keys.

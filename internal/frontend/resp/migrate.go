@@ -69,7 +69,7 @@ func (h *migrateHandler) migrate(c *call) {
 		}
 		c.reply(m.moveKeys(c.buffer()))
 	case c.hasTooManyKeys():
-		c.fail(transactionLimitText(c.client.limits.MaxTransaction))
+		c.fail(transactionLimitText(c.client.countTransactionBytes()))
 	default:
 		argv := cloneArgv(c.argv) // the input buffer is reused
 		c.submit(step.OpMultiKey, nil).Statements = []step.Statement{*newBuiltinStatement(h.handlers, c.client, c.cmd, argv, c.client.DB)}

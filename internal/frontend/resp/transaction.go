@@ -50,8 +50,9 @@ type transaction struct {
 	isAdmitted bool         // the session's owner has that memory
 
 	commands []queuedCommand
-	writes   bool      // some command may write; see queuedCommand.writes. Only build reads the flags of scripts.
-	host     *stepHost // shared by its statements; nil until one needs it
+	bound    []step.Statement // of the commands on keys, by their position; EXEC reuses it for the atomic step
+	writes   bool             // some command may write; see queuedCommand.writes. Only build reads the flags of scripts.
+	host     *stepHost        // shared by its statements; nil until one needs it
 }
 
 // reset discards the transaction and its watches.
@@ -102,10 +103,10 @@ type queuedCommand struct {
 	stmt  *step.Statement
 	cmd   *commandSpec
 	argv  [][]byte
-	db    kv.DB  // the database that was selected when the command was queued
 	reply []byte // set if the user has lost permission since it was queued, or by runAhead or followUps
 
-	tracked bool // its keys were registered for client-side caching before it ran
+	db      kv.DB // the database that was selected when the command was queued
+	tracked bool  // its keys were registered for client-side caching before it ran
 }
 
 // followsStep reports whether followUps has yet to run the command.
@@ -171,10 +172,10 @@ func transactionLimitText(limit int) string {
 func (h *transactionHandler) add(c *call) string {
 	m := &h.tx
 	if c.hasTooManyKeys() {
-		return transactionLimitText(c.client.limits.MaxTransaction)
+		return transactionLimitText(c.client.countTransactionBytes())
 	}
 	m.memory += c.estimateMemory()
-	switch limit := c.client.limits.MaxTransaction; {
+	switch limit := c.client.countTransactionBytes(); {
 	case m.swaps || c.cmd.inMulti == swapsDBs && (m.watching || m.queue.commands > 0):
 		return "ERR swapdb must be the only command of its transaction, without WATCH"
 	case m.memory > limit:
@@ -193,23 +194,25 @@ func (h *transactionHandler) build(client *clientState) {
 		return
 	}
 	m.commands, m.writes = step.Grow(m.commands, m.queue.commands), false
+	m.bound = append(m.bound, make([]step.Statement, m.queue.commands)...)
 	for cmd, argv := range m.queue.parse(client.limits) {
-		it := queuedCommand{cmd: cmd, argv: argv}
-		db = h.bind(client, &it, db)
-		m.writes = m.writes || it.writes()
-		m.commands = append(m.commands, it)
+		i := len(m.commands)
+		m.commands = append(m.commands, queuedCommand{cmd: cmd, argv: argv})
+		db = h.bind(client, i, db)
+		m.writes = m.writes || m.commands[i].writes()
 	}
 	m.queue = commandQueue{}
 }
 
-// bind prepares a command to run in db, and returns the database of the next one. A command with invalid
+// bind prepares command i to run in db, and returns the database of the next one. A command with invalid
 // arguments gets no statement, so its handler runs later and reports the error.
-func (h *transactionHandler) bind(client *clientState, it *queuedCommand, db kv.DB) (next kv.DB) {
+func (h *transactionHandler) bind(client *clientState, i int, db kv.DB) (next kv.DB) {
+	it := &h.tx.commands[i]
 	cmd, argv := it.cmd, it.argv
 	switch it.db = db; {
 	case cmd.keyCommand != nil:
 		if p, text := h.keys.newStatement(cmd, argv, db, client.limits.Databases); text == "" {
-			it.stmt = &p
+			h.tx.bound[i], it.stmt = p, &h.tx.bound[i]
 		}
 	case cmd.script:
 		it.stmt = h.scripts.newQueuedStatement(cmd, argv, db, nil)
@@ -289,24 +292,47 @@ func (h *transactionHandler) statements(client *clientState) []step.Statement {
 		it := &queued[i]
 		// The database differs if an earlier SELECT was denied.
 		if h.reauthorize(client, it); it.reply == nil && (it.db != db || it.cmd.inMulti == selectsDB) {
-			db = h.bind(client, it, db)
+			db = h.bind(client, i, db)
 		}
 	}
 	h.scripts.resolveQueuedCalls(queued)
-	list := make([]step.Statement, 0, len(queued))
+	list := h.tx.bound[:0]
+	mayTrackLate := false // see trackLateRead
 	for i := range queued {
-		if it := &queued[i]; it.reply == nil && it.stmt != nil {
+		it := &queued[i]
+		if it.reply == nil && it.stmt != nil {
 			it.stmt.Tracked = it.tracked
 			list = append(list, *it.stmt)
 			if it.cmd.inMulti == flushesDB || it.cmd.inMulti == flushesAll {
 				h.handlers.keyspace.reportFlush(it.cmd)
 			}
 		}
+		mayTrackLate = mayTrackLate || it.cmd.keepsCaching
+		it.detach(mayTrackLate)
 	}
 	if len(list) > 0 && slices.ContainsFunc(queued, func(it queuedCommand) bool { return it.cmd.inMulti == publishes }) {
 		list[0].Publishes = true
 	}
 	return list
+}
+
+// submittedStatement replaces that of a command on keys, whose reply needs nothing of it.
+var submittedStatement step.Statement
+
+// detach drops a command's references to the memory that all commands share, which is free once the core has the
+// statements.
+func (it *queuedCommand) detach(keepsKeys bool) {
+	switch {
+	case it.stmt == nil:
+		it.argv = slices.Clone(it.argv)
+		return
+	case it.cmd.keyCommand == nil:
+	case keepsKeys:
+		it.stmt = &step.Statement{Keys: it.stmt.Keys}
+	default:
+		it.stmt = &submittedStatement
+	}
+	it.argv = nil
 }
 
 // reauthorize applies the user's current permissions to a queued command.

@@ -36,6 +36,7 @@ const (
 // memoryShare holds the figures from which the limits of the tables follow, in bytes.
 type memoryShare struct {
 	total, free atomic.Int64 // see step.Effects; total is unlimitedBytes if the router has none
+	transaction atomic.Int64 // step.Effects.TxnRoom
 	connections atomic.Int64 // their number
 	state       atomic.Int64 // of all sessions, beyond exemptStateBytes each
 
@@ -75,6 +76,9 @@ func (s *Server) ShareMemory(total, free int64) {
 	s.commands.limit.Store(step.ShareOf(s.commands.configured, s.commands.used.Load(), free))
 }
 
+// SetTransactionRoom takes step.Effects.TxnRoom.
+func (s *Server) SetTransactionRoom(bytes int64) { s.memory.transaction.Store(bytes) }
+
 // fitTables sets the limits of the broker's tables and of the script cache, and records their sizes. Call it with
 // no lock held.
 func (s *Server) fitTables() {
@@ -107,7 +111,8 @@ func (c *Conn) setRoomLocked() {
 	othersExcess := max(0, -replies.unused(replies.used.Load()-c.mu.replyCharge))
 	c.mu.session.SetRoom(resp.Room{
 		Work: int(work), State: int(exemptStateBytes + c.mu.stateCharge + growth),
-		Listing: int(max(work/listingShare-othersExcess, work/minListingShare, 1)),
+		Listing:     int(max(work/listingShare-othersExcess, work/minListingShare, 1)),
+		Transaction: int(c.server.memory.transaction.Load()),
 	})
 }
 

@@ -17,7 +17,7 @@ type largeStep struct {
 }
 
 // opOverhead is an upper bound on the bytes that a batch adds to an operation's key and value.
-const opOverhead = 32
+const opOverhead = 16
 
 // estimateSize returns an upper bound on the length of the encoded step.
 func (l *largeStep) estimateSize() int {

@@ -158,7 +158,7 @@ func expireBesideLargeWrite() error {
 	x := newMemoryWorld(func(c *step.Config) { c.TxnBytes = 2 << 20 })
 	defer x.Close()
 	x.run(excessRead)
-	return x.expireCounters("set file0 " + strings.Repeat("s", 340_000))
+	return x.expireCounters("set file0 " + strings.Repeat("s", 590_000))
 }
 
 // queueBehindWaitingRead lets a transaction hold a counter for several deadlines, while its other key waits for memory.

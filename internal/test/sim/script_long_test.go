@@ -437,7 +437,7 @@ func TestScriptThatWaitsIsNotBusy(t *testing.T) {
 // TestScriptBehindBusyScriptIsBusy checks that nobody waits for an endless script by way of its memory.
 func TestScriptBehindBusyScriptIsBusy(t *testing.T) {
 	const fill = "redis.call('setrange', KEYS[1], 700000, 'x')"
-	s := newHarness(t, func(c *step.Config) { c.TxnBytes = 4 << 20 })
+	s := newHarness(t, func(c *step.Config) { c.TxnBytes = 2 << 20 })
 	s.BusyMillis = 200
 	s.start("eval a : " + fill + " while true do end")
 	waiting, writer := s.startInPipeline("eval b : return "+fill), s.start("set b new")

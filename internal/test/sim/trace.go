@@ -140,6 +140,9 @@ var eventNames = map[step.EventKind]string{
 }
 
 func (w *World) traceEvent(ev step.Event) {
+	for ; ev.Kind.IsCounted() && ev.N > 1; ev.N-- {
+		w.traceEvent(step.Event{Kind: ev.Kind, Server: ev.Server})
+	}
 	switch ev.Kind {
 	case step.EventBuffered:
 		w.Printf("* buffered")

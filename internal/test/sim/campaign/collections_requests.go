@@ -45,7 +45,7 @@ func (cw *collectionWorkload) buildInput(c *collectionCall) step.Input {
 		in.Statements = []step.Statement{cw.newProgram(c, c.Statements, command.List)}
 		return in
 	case form == asTransaction:
-		in.Op, in.Watched = step.OpExec, c.Watched
+		in.Op, in.Watched, in.Shared = step.OpExec, c.Watched, true
 	case form == asBlocking:
 		in.Op = step.OpBlocking
 	case s.Argv[0] == "flushdb":

@@ -1,0 +1,103 @@
+package coord
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/test/allocs"
+)
+
+// laneBytes allows for the requests in flight, whose number does not depend on the transaction.
+const txnParts, laneBytes = 5000, 3 << 19
+
+// txnShape is a transaction of txnParts parts, in which # stands for the part's number and $ for a value.
+type txnShape struct {
+	prefix, part string
+	valueBytes   int
+	keysExist    bool
+	maxPart      int64 // bytes that a part may count
+}
+
+func (s txnShape) format(part string, i int) string {
+	return strings.NewReplacer("#", fmt.Sprint(i), "$", strings.Repeat("v", s.valueBytes)).Replace(part)
+}
+
+func (s txnShape) buildInput(q *queueRig) step.Input {
+	parts := make([]string, txnParts)
+	for i := range parts {
+		parts[i] = s.format(s.part, i)
+	}
+	if s.prefix != "" {
+		return q.input("a " + s.prefix + " " + strings.Join(parts, " "))
+	}
+	in := q.input("a " + strings.Join(parts, " & "))
+	in.Shared = true
+	return in
+}
+
+// measureCommit returns the most that a transaction has counted and used, up to the journal's copy of its commit.
+func measureCommit(t *testing.T, s txnShape) (counted, used int64) {
+	q := newQueueRig(t)
+	q.core.base.Config.TxnBytes, q.core.base.Config.TotalBytes = 1<<30, 1
+	q.core.base.Config.HotBytes = 0
+	for i := 0; s.keysExist && i < txnParts; i += 100 {
+		var writes []step.Input
+		for j := range 100 {
+			writes = append(writes, q.input(s.format("a set key:# $", i+j)))
+		}
+		q.deliver(writes...)
+		q.settle()
+	}
+	q.replies = nil
+	before, hasCommitted := allocs.Live(), false
+	measure := func() {
+		var batch int64
+		for i := range q.e.Journal {
+			op := &q.e.Journal[i]
+			batch += int64(op.Key.To-op.Key.From) + int64(len(op.FindValue(q.e.JournalBytes)))
+		}
+		if !hasCommitted {
+			counted, used = max(counted, q.core.work.TxnBytes), max(used, allocs.Live()-before+batch)
+		}
+		hasCommitted = hasCommitted || batch > 1000
+	}
+	isAnswered := false
+	q.onReply = func(r step.Reply) { isAnswered = r.Code != step.ReplyFault && r.Code != command.Error }
+	q.deliver(s.buildInput(q))
+	q.onStep = measure // the input is garbage now
+	for waited := 0; !isAnswered && waited < 10_000; waited += 10 {
+		q.settle()
+		q.wait(10)
+	}
+	if !isAnswered {
+		t.Fatal("the transaction has not succeeded")
+	}
+	return counted, used
+}
+
+// The budget must count what a transaction uses, and that must be little.
+func TestTransactionsCountTheirMemory(t *testing.T) {
+	for _, s := range []txnShape{
+		{prefix: "del", part: "key:#", valueBytes: 10, keysExist: true, maxPart: 1400},
+		{prefix: "mget", part: "key:#", valueBytes: 10, keysExist: true, maxPart: 1400},
+		{prefix: "mset", part: "key:# $", valueBytes: 10, maxPart: 1500},
+		{prefix: "mset", part: strings.Repeat("k", 1000) + "# $", valueBytes: 10, maxPart: 9000},
+		{part: "set key:# $", valueBytes: 10, maxPart: 1700},
+		{part: "set key:# $", valueBytes: 1000, maxPart: 5000},
+		{part: "set key:# $", valueBytes: 5000, maxPart: 17_000},
+		{part: "append key:# $", valueBytes: 1000, keysExist: true, maxPart: 8500},
+		{part: "hset key:# f $", valueBytes: 1000, maxPart: 5500},
+		{part: "expire key:# 100", valueBytes: 1000, keysExist: true, maxPart: 5000},
+		{part: "incr counter", maxPart: 320},
+	} {
+		counted, used := measureCommit(t, s)
+		report := t.Logf
+		if used > counted+laneBytes || counted > txnParts*s.maxPart {
+			report = t.Errorf
+		}
+		report("%s %.20s with %d bytes: each part counts %d bytes, and uses %d", s.prefix, s.part, s.valueBytes, counted/txnParts, used/txnParts)
+	}
+}

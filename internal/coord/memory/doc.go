@@ -22,6 +22,7 @@
 //
 //	budget         holder                             waits for
 //	requests       a command that awaits its reply    the core
+//	               a command that a pause holds       the end of the pause
 //	               the start of an arriving command,  its client
 //	               or of an open transaction
 //	commands       a pending command                  the core

@@ -298,14 +298,15 @@ func (c *Conn) awaitsRepliesLocked() bool {
 	return c.mu.session.CommandBytes() > 0 && !c.mu.session.WantsSlice()
 }
 
-// mustYieldLocked reports whether a connection's turn would wait for a client: for another one, which may need that turn,
-// or for its own to read. An open transaction keeps its turn while it is in memory, or any number of them could grow.
+// mustYieldLocked reports whether a connection's turn would wait for a client: for another one's push, which may need that
+// turn, or for its own to read. A paused command keeps its turn, and so does an open transaction while it is in memory.
+// Otherwise any number of them could fill the memory.
 func (c *Conn) mustYieldLocked(f facts, m move) bool {
 	if c.mu.requestCharge.bytes == 0 {
 		return false
 	}
 	usesTurn := m == moveResume || c.awaitsRepliesLocked() || c.countTransactionBytesLocked() > 0
-	return f.awaitsOthers || f.awaitsReader() && !usesTurn
+	return c.mu.session.Blocked() || f.awaitsReader() && !usesTurn
 }
 
 func (c *Conn) setThrottled(throttled bool) {

@@ -388,6 +388,31 @@ func TestPausedTransactionsStayInTheSpool(t *testing.T) {
 	}
 }
 
+func TestPausedCommandsStayInTheSpool(t *testing.T) {
+	const writers, size = 30, 1 << 20
+	s, _, _ := startSpoolingPort(t, spooldisk.New(1<<30))
+	openAccount(&s.requests, 8<<20)
+	admin := dial(t, s)
+	admin.expect("CLIENT PAUSE 1000000 WRITE", "+OK")
+	var clients []*testClient
+	for range writers {
+		clients = append(clients, dial(t, s))
+		clients[len(clients)-1].send(encodeSet(size))
+	}
+	require.Eventually(t, "the wait for turns", func() bool {
+		s.requests.mu.Lock()
+		defer s.requests.mu.Unlock()
+		return len(s.requests.mu.next)+int(s.pausedClients()) == writers
+	})
+	if paused := s.pausedClients(); paused > 4 { // three grants and the overdraft
+		t.Errorf("%d commands are in memory", paused)
+	}
+	admin.expect("CLIENT UNPAUSE", "+OK")
+	for _, k := range clients {
+		k.want("+OK")
+	}
+}
+
 func TestUnreadableTransactionRunsNoCommand(t *testing.T) {
 	disk := spooldisk.New(1 << 30)
 	s, _, events := startSpoolingPort(t, disk)

@@ -105,6 +105,8 @@ Without a command, bench compares the throughput of the store and Redis. Data is
   resize    time to change the number of servers and replicas while servers are killed; checks the history
   memory    router memory under a container limit, with a server down and 2 times -keys values of 1 KiB
             (needs Docker and "make images")
+  limits    the largest commands, transactions and values that the image and Redis complete under a memory limit;
+            fails if the store is killed or hangs (needs Docker and "make images")
   archive   a base of -keys strings and 10 times as many jobs under load, the delay until a write is in
             the bucket, an outage of the bucket, a failover, and a restore into a new store
   standby   lag and read latency of a standby with -keys strings and 10 times as many jobs under load, a
@@ -139,6 +141,8 @@ func run(ctx context.Context, args []string) error {
 		return targets.Serve(args[1])
 	case command == "shim" && len(args) == 3: // started by a condition with delays
 		return delay.Serve(args[1], args[2])
+	case command == "limits":
+		return measureLimits(ctx, args[1:])
 	case command == "healing":
 		return measure(ctx, healingFlags, args[1:], measureHealing)
 	case faultBenchmarks[command] != nil:
@@ -179,16 +183,8 @@ type measurement func(context.Context, *settings, []targets.Kind, string) error
 // measure parses the flags, builds the binaries, and runs a measurement.
 func measure(ctx context.Context, flags func(*settings) *flag.FlagSet, args []string, do measurement) error {
 	s := &settings{value: 100, depth: 32}
-	f := flags(s)
-	f.Usage = func() {
-		fmt.Fprintf(f.Output(), "%s\n\nFlags:\n", usage)
-		f.PrintDefaults()
-	}
-	if err := f.Parse(args); err != nil {
+	if err := parseFlags(flags(s), args); err != nil {
 		return err
-	}
-	if f.NArg() > 0 {
-		return fmt.Errorf("unexpected argument %q\n\n%s", f.Arg(0), usage)
 	}
 	if min(s.rounds, s.connections, s.keys, s.value, s.depth) < 1 || s.seconds <= 0 || s.rate < 0 {
 		return errors.New("rounds, connections, keys, value, depth and seconds must be positive, and rate must not be negative")
@@ -207,6 +203,20 @@ func measure(ctx context.Context, flags func(*settings) *flag.FlagSet, args []st
 		return err
 	}
 	return do(ctx, s, kinds, dir)
+}
+
+func parseFlags(f *flag.FlagSet, args []string) error {
+	f.Usage = func() {
+		fmt.Fprintf(f.Output(), "%s\n\nFlags:\n", usage)
+		f.PrintDefaults()
+	}
+	if err := f.Parse(args); err != nil {
+		return err
+	}
+	if f.NArg() > 0 {
+		return fmt.Errorf("unexpected argument %q\n\n%s", f.Arg(0), usage)
+	}
+	return nil
 }
 
 // inRounds returns a measurement that interleaves the targets and prints the results.

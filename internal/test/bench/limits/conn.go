@@ -1,0 +1,110 @@
+package limits
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"net"
+	"strconv"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+// refusal is an error reply, or the end of a connection to a container that still serves.
+type refusal string
+
+func (r refusal) Error() string { return string(r) }
+
+// conn writes a whole pipeline before it reads, as redis-py does. It keeps neither commands nor replies, so millions
+// of them are cheap.
+type conn struct {
+	socket  net.Conn
+	out     *bufio.Writer // it keeps its first error for Flush
+	in      *bufio.Reader
+	pending int // commands whose replies are unread
+}
+
+// withConn calls use with a new connection, which a cancellation closes.
+func withConn(ctx context.Context, address string, use func(*conn) error) error {
+	socket, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return err
+	}
+	defer socket.Close()
+	defer context.AfterFunc(ctx, func() { socket.Close() })()
+	return use(&conn{socket: socket, out: bufio.NewWriterSize(socket, 256<<10), in: bufio.NewReaderSize(socket, 256<<10)})
+}
+
+// begin writes the words of a command, which has that many more arguments.
+func (c *conn) begin(more int, words ...string) {
+	if c.pending == 0 {
+		_ = c.socket.SetDeadline(time.Now().Add(testbed.WaitTimeout)) // a closed socket also fails the write
+	}
+	c.pending++
+	c.writeHeader('*', len(words)+more)
+	for _, word := range words {
+		c.writeArgument(word)
+	}
+}
+
+func (c *conn) writeHeader(kind byte, n int) {
+	header := strconv.AppendInt(append(c.out.AvailableBuffer(), kind), int64(n), 10)
+	c.out.Write(append(header, "\r\n"...))
+}
+
+func (c *conn) writeArgument(text string) {
+	c.writeHeader('$', len(text))
+	c.out.WriteString(text)
+	c.out.WriteString("\r\n")
+}
+
+// writeKey writes a key of 20 bytes.
+func (c *conn) writeKey(n int) { c.writeArgument(formatKey(n)) }
+
+func formatKey(n int) string { return "session:" + strconv.Itoa(1e11+n) }
+
+// finish sends the pipeline, and reads all replies. It returns the first error reply as a refusal.
+func (c *conn) finish() error {
+	if err := c.out.Flush(); err != nil {
+		return err
+	}
+	var refused error
+	for ; c.pending > 0; c.pending-- {
+		for values := 1; values > 0; values-- {
+			line, err := c.in.ReadSlice('\n')
+			if err != nil {
+				return err
+			}
+			if len(line) < 3 {
+				return fmt.Errorf("got the reply %q", line)
+			}
+			text := line[1 : len(line)-2]
+			switch line[0] {
+			case '-':
+				if refused == nil {
+					refused = refusal(text)
+				}
+			case '*':
+				values += max(0, parseLength(text))
+			case '%':
+				values += 2 * parseLength(text)
+			case '>': // a push message is no reply
+				values += parseLength(text) + 1
+			case '$':
+				if n := parseLength(text); n >= 0 {
+					_, err = c.in.Discard(n + 2)
+				}
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return refused
+}
+
+func parseLength(text []byte) int {
+	n, _ := strconv.Atoi(string(text))
+	return n
+}

@@ -1,0 +1,155 @@
+package limits
+
+import (
+	"crypto/rand"
+	"fmt"
+	"math"
+	"strings"
+)
+
+// Row is a kind of work. It has either send or stream.
+type Row struct {
+	Name        string
+	title       string
+	least, most int
+	inMB        bool // the amounts are megabytes, and end at the memory limit
+	needsKeys   bool // an empty container first gets the keys
+	notAtomic   bool // a part of a refused request may have run
+
+	// send writes one request of the amount n, whose values begin with stamp. It returns how many keys that changes.
+	send func(c *conn, n int, stamp string) (changed int)
+	// stream writes the commands of one batch, which begins with the number first.
+	stream func(c *conn, first int)
+}
+
+const (
+	// batchSize is the number of keys or scripts in a batch of a stream.
+	batchSize = 2000
+	listKey   = "list"
+	mb        = 1_000_000
+	pageBytes = 10_000
+)
+
+// Rows are in the order of their runs. Tracked keys and scripts stay in memory, so they come last.
+var Rows = []Row{
+	{Name: "del", title: "Keys in a `DEL`", least: 1000, most: 1e6, needsKeys: true, send: sendDel},
+	{Name: "mget", title: "Keys in an `MGET`", least: 1000, most: 1e6, needsKeys: true, send: sendMget},
+	{Name: "mset", title: "Keys in an `MSET`", least: 1000, most: 1e6, send: sendMset},
+	{Name: "multi", title: "Keys in a `MULTI`", least: 1000, most: 1e6, send: sendSets},
+	{Name: "multi-one-key", title: "Commands in a `MULTI` on one key", least: 1000, most: 1e6, send: sendPushes},
+	{Name: "multi-bytes", title: "Bytes that a `MULTI` writes", least: 1, most: 512, inMB: true, send: sendPages},
+	{Name: "value", title: "One value", least: 1, most: 512, inMB: true, send: sendValue},
+	{Name: "pipeline", title: "Commands in a plain pipeline", least: 30_000, most: 2e6, notAtomic: true, send: sendGets},
+	{Name: "tracking", title: "Keys read with client tracking", most: 1_200_000, stream: streamTrackedReads},
+	{Name: "scripts", title: "Unique scripts", most: 100_000, stream: streamScripts},
+	keysRow,
+}
+
+// keysRow also fills a container.
+var keysRow = Row{Name: "keys", title: "Small keys that fit", most: math.MaxInt, stream: streamKeys}
+
+// noise is a megabyte that does not compress.
+var noise = func() string {
+	random := make([]byte, mb)
+	rand.Read(random)
+	return string(random)
+}()
+
+func sendKeys(c *conn, command string, first, n int) {
+	c.begin(n, command)
+	for i := range n {
+		c.writeKey(first + i)
+	}
+}
+
+func sendPairs(c *conn, first, n int, value string) {
+	c.begin(2*n, "MSET")
+	for i := range n {
+		c.writeKey(first + i)
+		c.writeArgument(value)
+	}
+}
+
+func sendDel(c *conn, n int, _ string) int {
+	sendKeys(c, "DEL", 0, n)
+	return n
+}
+
+func sendMget(c *conn, n int, _ string) int {
+	sendKeys(c, "MGET", 0, n)
+	return 0
+}
+
+func sendMset(c *conn, n int, stamp string) int {
+	sendPairs(c, 0, n, stamp)
+	return n
+}
+
+func sendSets(c *conn, n int, value string) int {
+	c.begin(0, "MULTI")
+	for i := range n {
+		c.begin(0, "SET", formatKey(i), value)
+	}
+	c.begin(0, "EXEC")
+	return n
+}
+
+func sendPushes(c *conn, n int, stamp string) int {
+	c.begin(0, "MULTI")
+	for range n {
+		c.begin(0, "RPUSH", listKey, stamp)
+	}
+	c.begin(0, "EXEC")
+	return 1
+}
+
+func sendPages(c *conn, n int, stamp string) int {
+	return sendSets(c, n*mb/pageBytes, stamp+noise[len(stamp):pageBytes])
+}
+
+// sendValue also reads the value.
+func sendValue(c *conn, n int, stamp string) int {
+	c.begin(1, "SET", formatKey(0))
+	c.writeHeader('$', n*mb)
+	for range n {
+		c.out.WriteString(stamp)
+		c.out.WriteString(noise[len(stamp):])
+	}
+	c.out.WriteString("\r\n")
+	c.begin(0, "GET", formatKey(0))
+	return 1
+}
+
+func sendGets(c *conn, n int, stamp string) int {
+	key := formatKey(0)
+	c.begin(0, "SET", key, stamp+stamp)
+	for range n - 1 {
+		c.begin(0, "GET", key)
+	}
+	return 1
+}
+
+func streamTrackedReads(c *conn, first int) {
+	if first == 0 {
+		c.begin(0, "HELLO", "3")
+		c.begin(0, "CLIENT", "TRACKING", "ON")
+	}
+	for i := range batchSize {
+		c.begin(0, "GET", fmt.Sprintf("revoked:%012d", first+i))
+	}
+}
+
+func streamScripts(c *conn, first int) {
+	text := strings.Repeat("x", 1000)
+	for i := range batchSize {
+		c.begin(0, "EVAL", fmt.Sprintf("return #'%s' + %d", text, first+i), "0")
+	}
+}
+
+// streamKeys writes small commands, which fit however little memory is left for transactions.
+func streamKeys(c *conn, first int) {
+	const keysPerCommand = 100
+	for i := 0; i < batchSize; i += keysPerCommand {
+		sendPairs(c, first+i, keysPerCommand, "x")
+	}
+}

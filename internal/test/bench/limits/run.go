@@ -1,0 +1,149 @@
+package limits
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/test/testbed"
+)
+
+// The states of a container.
+const (
+	Empty = "empty"
+	Full  = "full"
+)
+
+// Plan selects what Run measures.
+type Plan struct {
+	Containers []testbed.StandaloneConfig
+	States     []string
+	Rows       []Row
+}
+
+// cell is a place in the tables.
+type cell struct {
+	container  testbed.StandaloneConfig
+	state, row string
+}
+
+// runner collects the results of a plan.
+type runner struct {
+	Plan
+	progress io.Writer
+	cells    map[cell]string
+	failures error
+}
+
+// Run reports each limit to progress, and then prints the tables. It fails if the store is killed or hangs, or if
+// refused work has changed a key.
+func (p Plan) Run(ctx context.Context, progress, tables io.Writer) (err error) {
+	r := &runner{Plan: p, progress: progress, cells: map[cell]string{}}
+	for _, config := range p.Containers {
+		if err = r.measureStates(ctx, config); err != nil {
+			break
+		}
+	}
+	for _, state := range p.States {
+		r.printTable(tables, state)
+	}
+	return errors.Join(r.failures, err)
+}
+
+// measureStates uses a new container for each state. The keys that fit are counted while the second is filled.
+func (r *runner) measureStates(ctx context.Context, config testbed.StandaloneConfig) error {
+	work := slices.DeleteFunc(slices.Clone(r.Rows), func(row Row) bool { return row.Name == keysRow.Name })
+	measureWork := func(b *container, state string) error {
+		for _, row := range work {
+			if slices.Contains(r.States, state) && ctx.Err() == nil {
+				r.record(ctx, b, state, row, func() limit { return b.measureRow(ctx, row) })
+			}
+		}
+		return ctx.Err()
+	}
+	err := withContainer(ctx, config, func(b *container) error { return measureWork(b, Empty) })
+	needsFill := slices.Contains(r.States, Full) || len(work) < len(r.Rows)
+	if err != nil || !needsFill || config.MiB == 0 {
+		return err
+	}
+	return withContainer(ctx, config, func(b *container) error {
+		if !r.record(ctx, b, Empty, keysRow, func() limit { return b.fillWithKeys(ctx) }) {
+			return ctx.Err()
+		}
+		return measureWork(b, Full)
+	})
+}
+
+// record measures and reports a cell, and returns false after a failure.
+func (r *runner) record(ctx context.Context, b *container, state string, row Row, measure func() limit) bool {
+	began := time.Now()
+	l := measure()
+	if ctx.Err() != nil {
+		return false
+	}
+	place := fmt.Sprintf("%s, %s, %s", nameContainer(b.config), state, row.Name)
+	text, end := row.formatAmount(l.reached), ""
+	if l.err == nil {
+		text = "≥ " + text
+	} else {
+		end = fmt.Sprintf("; at %s: %v", row.formatAmount(l.failed), l.err)
+	}
+	passed := l.err == nil || b.isLimit(l.err)
+	if !passed {
+		text += ", FAILED"
+		r.failures = errors.Join(r.failures, errors.New(place+end))
+		end += "\n" + b.ReadLog(ctx, 3)
+	}
+	r.cells[cell{b.config, state, row.Name}] = text
+	fmt.Fprintf(r.progress, "%s: %s (%.1f s)%s\n", place, text, time.Since(began).Seconds(), end)
+	return passed
+}
+
+// printTable prints the rows of a state in Markdown.
+func (r *runner) printTable(w io.Writer, state string) {
+	fmt.Fprintf(w, "\n| %s |", map[string]string{Empty: "Empty", Full: "Full of keys"}[state])
+	for _, config := range r.Containers {
+		fmt.Fprintf(w, " %s |", nameContainer(config))
+	}
+	fmt.Fprintf(w, "\n|---|%s\n", strings.Repeat("--:|", len(r.Containers)))
+	for _, row := range r.Rows {
+		if state == Full && row.Name == keysRow.Name {
+			continue
+		}
+		fmt.Fprintf(w, "| %s |", row.title)
+		for _, config := range r.Containers {
+			fmt.Fprintf(w, " %s |", r.cells[cell{config, state, row.Name}])
+		}
+		fmt.Fprintln(w)
+	}
+}
+
+func nameContainer(c testbed.StandaloneConfig) string {
+	name := fmt.Sprint(c.MiB, " MiB")
+	switch {
+	case c.MiB == 0:
+		name = "unlimited"
+	case c.MiB%1024 == 0:
+		name = fmt.Sprint(c.MiB/1024, " GiB")
+	}
+	if c.Redis {
+		return "Redis, " + name
+	}
+	return name
+}
+
+func (r Row) formatAmount(n int) string {
+	text := strconv.Itoa(n)
+	for i := len(text) - 3; i > 0; i -= 3 {
+		text = text[:i] + "," + text[i:]
+	}
+	if r.inMB {
+		return text + " MB"
+	}
+	return text
+}

@@ -13,7 +13,7 @@ SEEDS ?= 2000
 GO_IMAGE ?= golang:1.26-bookworm
 export GO_IMAGE
 FUZZTIME ?= 60s
-SOAK_PHASES := steady,sessions,operations,idle
+SOAK_PHASES := steady,sessions,operations,idle,image
 # The settings of deploy/test.sh, so that both share the build cache.
 BUILD_ENV = GOGC=400 CGO_ENABLED=0 GOFLAGS="$$(go env GOFLAGS) -trimpath"
 # Runs a command whose syncs take no time, as deploy/test.sh does.
@@ -135,6 +135,7 @@ mixed: # Overlaps faults on real processes, and checks safety, liveness and prob
 	go run ./chaos/mixed $(if $(SEED),--seed $(SEED)) $(if $(FAULTS),--faults $(FAULTS)) $(if $(DURATION),--duration $(DURATION))
 
 soak: # Fails if memory, descriptors, goroutines, disk or p99 grow under steady load, or if sessions leave garbage; DURATION= (60m) PHASES= ARGS=
+	$(if $(findstring image,$(or $(PHASES),$(SOAK_PHASES))),deploy/images.sh)
 	go run ./chaos/soak --phases $(or $(PHASES),$(SOAK_PHASES)) $(if $(DURATION),--duration $(DURATION)) $(ARGS)
 
 processes: # Injects faults into real processes on this machine; DURATION= for each test, RACE=1

@@ -1,6 +1,6 @@
 // Command soak detects resource leaks and latency that grows over time. It needs Linux.
 //
-// "make soak" runs four phases (PHASES=), each on new stores. Without --phases the command runs only the first.
+// "make soak" runs five phases (PHASES=), each on new stores. Without --phases the command runs only the first.
 // The first two inject faults, so they also run the workloads and checks of internal/test/robustness, slowly.
 //
 // # steady
@@ -45,6 +45,15 @@
 //
 // One store holds only paged collections, and another is empty. Both have one router and no scrub. After the
 // collector's first pass, the first may use at most twice the CPU time of the second.
+//
+// # image
+//
+// The one-container image runs with a memory limit of 128 MiB for 20 minutes (--image), which needs Docker. It gets the
+// load of the phase steady, three million reads of new keys with client tracking, and 300,000 unique scripts. Once a
+// second, "docker exec" runs redis-cli and the health check in it.
+//
+// The phase fails if a process is killed, a command or a probe fails, or memory, descriptors, goroutines or processes
+// trend upward. It prints its results, and saves no samples.
 //
 // # Output
 //

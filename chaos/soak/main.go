@@ -25,12 +25,12 @@ const (
 )
 
 type settings struct {
-	Phases []string `help:"What to run, in this order: any of ${enum}." enum:"steady,sessions,operations,idle" default:"steady"`
+	Phases []string `help:"What to run, in this order: any of ${enum}." enum:"steady,sessions,operations,idle,image" default:"steady"`
 
 	Duration time.Duration `help:"How long the steady load runs. Memory and disk trends need at least 20 minutes." default:"60m"`
 	Failover time.Duration `help:"Time between failovers." default:"2m"`
 	Rate     int           `help:"Commands per second for each store." default:"300"`
-	Bin      string        `help:"Directory with the router and server binaries. By default they are built." type:"existingdir"`
+	Bin      string        `help:"Directory with the binaries router, server and dsctl. By default they are built." type:"existingdir"`
 	Report   string        `help:"Directory for samples and logs." default:"chaos-report/soak" type:"path"`
 
 	Collections int           `help:"Number of live collections in the phases sessions, operations and idle." default:"100000"`
@@ -38,6 +38,8 @@ type settings struct {
 	Outage      time.Duration `help:"How long the first leader's host is down. The default is a quarter of --sessions."`
 	Turnover    time.Duration `help:"Time in which every collection is replaced once. The default is a fifth of --sessions."`
 	Idle        time.Duration `help:"How long the phase idle measures CPU time." default:"2m"`
+
+	Image time.Duration `help:"How long the phase image runs at least." default:"20m"`
 }
 
 // Validate is called by kong.
@@ -49,8 +51,8 @@ func (s *settings) Validate() error {
 	switch {
 	case s.Collections < minCollections:
 		return fmt.Errorf("--collections must be at least %d", minCollections)
-	case s.Sessions < sampleEvery || s.Idle <= 0 || s.Turnover < time.Second:
-		return fmt.Errorf("--sessions must be at least %v, --turnover at least 1s, and --idle positive", sampleEvery)
+	case s.Sessions < sampleEvery || s.Idle <= 0 || s.Image <= 0 || s.Turnover < time.Second:
+		return fmt.Errorf("--sessions must be at least %v, --turnover at least 1s, and --idle and --image positive", sampleEvery)
 	case s.Outage <= 0 || s.Outage > s.Sessions/2:
 		return errors.New("--outage must be positive, and at most half of --sessions")
 	}
@@ -71,6 +73,7 @@ func main() {
 func (s *settings) run(ctx context.Context, binaries testbed.Binaries, dir string) (err error) {
 	phases := map[string]func(context.Context, testbed.Binaries, string) error{
 		"steady": s.runSteady, "sessions": s.runSessions, "operations": s.runOperations, "idle": s.runIdle,
+		"image": s.runImage,
 	}
 	for _, name := range s.Phases {
 		if ctx.Err() != nil {

@@ -99,8 +99,8 @@ type RouterConfig struct {
 	UsersFile string
 	// MaxKey is the maximum key size in bytes. Default: 64 KiB.
 	MaxKey int
-	// MaxValue is the maximum value size in bytes. Default: 4 MiB, and 512 MiB for a string that partial writes such as
-	// SETBIT extend.
+	// MaxValue is the maximum value size in bytes. Default: 4 MiB, and 512 MiB for a string, of which one command
+	// writes up to nearly half of TransactionBudget.
 	MaxValue int
 	// LargeBudget is the memory for large values in transit, in bytes. It must be at least MaxValue.
 	// Default: 256 MiB.

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -114,6 +115,29 @@ func TestSetReplacesAPagedStringDuringAnOutage(t *testing.T) {
 	c.AwaitInSync()
 	require.Equal(t, rdb.Get(ctx, "log").Val(), "shorter")
 	awaitUsedMemory(c, rdb, "all pages are deleted", func(used int) bool { return used < 1000 })
+}
+
+// GET returns the longest value that SET accepts, and a longer one changes nothing.
+//
+//test:large
+func TestSetPagesAStringAboveMaxValue(t *testing.T) {
+	t.Parallel()
+	for _, budget := range []int64{16 << 20, 40 << 20} {
+		c := embedtest.New(t, embed.RouterConfig{TransactionBudget: budget})
+		rdb, ctx := rawClient(t, c), testContext(t)
+		longest := strings.Repeat("0123456789abcdef", int(budget)/64*31/16)
+		check(t, rdb.Set(ctx, "k", longest, time.Hour).Err())
+		require.ErrorContains(t, rdb.Set(ctx, "k", longest+"x", 0).Err(), "(--transaction-budget)")
+		c.KillRouter()
+		c.StartRouter()
+		c.AwaitInSync()
+		rdb = rawClient(t, c)
+		require.Equal(t, rdb.Get(ctx, "k").Val() == longest, true)
+		require.Equal(t, rdb.TTL(ctx, "k").Val() > 0, true)
+		check(t, rdb.Set(ctx, "k", longest, 0).Err())
+		check(t, rdb.Set(ctx, "k", "short", 0).Err())
+		awaitUsedMemory(c, rdb, "all pages are deleted", func(used int) bool { return used < 1000 })
+	}
 }
 
 // An offset that overflows is refused, also after a transaction has written the key.

@@ -21,6 +21,8 @@ type Rules struct {
 	// MaxKey limits the keys that a command may create, and MaxValue all arguments but keys. Both are in bytes,
 	// and 0 for no limit. Longer keys that are already stored can be read and deleted.
 	MaxKey, MaxValue int
+	// MaxString replaces MaxValue, if it is higher, for the arguments that may be strings.
+	MaxString int
 
 	Unauthenticated bool
 	InScript        bool
@@ -165,23 +167,36 @@ func (r *Rules) checkLengths(row *spec.Row, argv [][]byte) string {
 		isKey[i] = true
 	}
 	for i, a := range argv {
-		if !isKey[i] && len(a) > r.MaxValue {
-			return ValueLimitText(row, len(a), r.MaxValue)
+		if isKey[i] {
+			continue
+		}
+		if text := r.CheckValue(row, i, len(a)); text != "" {
+			return text
 		}
 	}
 	return ""
 }
 
-// KeyLimitText returns the error reply for a key of n bytes.
-func KeyLimitText(n, limit int) string {
-	return fmt.Sprintf("ERR key of %d bytes is longer than the limit of %d bytes (--max-key)", n, limit)
-}
+// firstValueIndex is the position from which an argument may be a string: it follows a key, a count or a script.
+const firstValueIndex = 2
 
-// ValueLimitText returns the error reply for an argument of n bytes. row is nil for an unknown command.
-func ValueLimitText(row *spec.Row, n, limit int) string {
-	text := fmt.Sprintf("ERR value of %d bytes is longer than the limit of %d bytes (--max-value)", n, limit)
+// CheckValue returns the error for an argument of n bytes that is no key, or "". row is nil for an unknown command.
+func (r *Rules) CheckValue(row *spec.Row, index, n int) string {
+	limit, setting := r.MaxValue, "--max-value"
+	if row != nil && row.Is(spec.LongValues) && index >= firstValueIndex && r.MaxString > limit {
+		limit, setting = r.MaxString, "--transaction-budget"
+	}
+	if n <= limit {
+		return ""
+	}
+	text := fmt.Sprintf("ERR value of %d bytes is longer than the limit of %d bytes (%s)", n, limit, setting)
 	if row != nil && Of(row) == Restore {
 		text += PayloadAdvice
 	}
 	return text
+}
+
+// KeyLimitText returns the error reply for a key of n bytes.
+func KeyLimitText(n, limit int) string {
+	return fmt.Sprintf("ERR key of %d bytes is longer than the limit of %d bytes (--max-key)", n, limit)
 }

@@ -42,7 +42,7 @@ func TestLongestString(t *testing.T) {
 		{"bitpos k 0 1000", "8000"},
 		{"append k x", errBeyondRedis},
 		{"bitfield k set u8 4294967295 1", ErrBitOffset},
-		{"setrange k 0 " + strings.Repeat("x", 100_001), ErrTooLong},
+		{"setrange k 536870911 xx", errBeyondRedis},
 		{"delex k ifeq x", "0"},
 	} {
 		reply, _ := s.do(strings.Fields(c[0])...)
@@ -76,6 +76,58 @@ func TestLongBitOpEqualsFlatOne(t *testing.T) {
 		}
 	}
 	require.Equal(t, pagedResults > 20, true)
+}
+
+// wholeWrites has templates of the commands that replace a string.
+var wholeWrites = []string{
+	"set $key $value", "set $key $value px 20", "set $key $value pxat 1", "set $key $value xx keepttl",
+	"set $key $value nx get", "set $key $value ifne $value", "setex $key 1 $value", "psetex $key 30 $value",
+	"setnx $key $value", "getset $key $value", "mset $key $value $key $value", "msetnx $key $value $key $value",
+	"msetex 2 $key $value $key $value px 20",
+}
+
+// A string above MaxValue is paged however it is written, and gives the replies and events of a flat one.
+func TestLongWritesEqualFlatOnes(t *testing.T) {
+	const maxValue = 12
+	for seed := range require.Seeds(t, uint64(4)) {
+		f, cfg := syntaxFuzzer{Rand: rand.New(rand.NewPCG(seed, 0))}, tinyPieces(64)
+		long, flat := newPagedKeyspace(t, cfg), newPagedKeyspace(t, inMemory)
+		long.longStrings, long.maxValue, flat.maxValue = true, maxValue, 1<<20
+		pagedBy := map[string]bool{}
+		for range 3000 {
+			long.drawLag(f.Rand, cfg)
+			long.now, flat.now = long.now+1, flat.now+1
+			words, isWhole := drawStringCommand(&f), f.IntN(3) == 0
+			if isWhole {
+				words = fillStringCommand(&f, f.pick(wholeWrites...))
+			} else if words[0] == "lcs" || f.IntN(5) == 0 { // MaxValue limits the table of LCS
+				words = fillStringCommand(&f, f.pick("del $key $key", "hset $key field v"))
+			}
+			got, gotEvents := long.do(words...)
+			want, events := flat.do(words...)
+			if got != want || gotEvents != events {
+				t.Fatalf("seed %d: %.200q\nlong %.300q (%s)\nflat %.300q (%s)", seed, words, got, gotEvents, want, events)
+			}
+			for key, r := range long.committed {
+				if isWhole && r.Writes > 0 && r.Live {
+					isPaged := r.Type == kv.TypePagedString
+					require.Equal(t, isPaged, flat.records[key].Length > maxValue)
+					pagedBy[words[0]] = pagedBy[words[0]] || isPaged
+				}
+			}
+		}
+		require.Equal(t, pagedBy["set"] && pagedBy["mset"] && pagedBy["getset"], true)
+	}
+}
+
+// DS ANYSIZE admits strings above MaxValue also where none may be paged.
+func TestWholeStringStaysFlatWithoutLongStrings(t *testing.T) {
+	for level, longStrings := range map[kv.FormatLevel]bool{kv.LevelDocuments: true, kv.LevelSites: false} {
+		s := newLongKeyspace(t)
+		s.level, s.longStrings = level, longStrings
+		s.call("set k", strings.Repeat("x", 100_001))
+		require.Equal(t, s.records["k"].Type, kv.TypeString)
+	}
 }
 
 // Whichever page is lost, the other bytes of a long string keep their offsets, and its gaps need no memory.
@@ -132,6 +184,8 @@ func TestWritesNameTheLevelThatTheyNeed(t *testing.T) {
 		{write: "setrange k 99999 x"},
 		{write: "setrange k 100000 x", needsLevel: true},
 		{write: "setbit k 800000 1", needsLevel: true},
+		{write: "set k " + strings.Repeat("x", 100_000)},
+		{write: "set k " + strings.Repeat("x", 100_001), needsLevel: true},
 		{before: "setrange k 99999 x", write: "append k x", needsLevel: true},
 		{write: "restore k 0", dumped: "long", needsLevel: true},
 		{write: "xadd k * f v"},

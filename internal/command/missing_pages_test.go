@@ -149,7 +149,7 @@ func (s *pagedKeyspace) do(words ...string) (reply, events string) {
 			}
 			if c.NamesKey {
 				a.Value = argv[i]
-			} else if c.CountsPairs {
+			} else if c.CountsPairs || c.Step == 2 {
 				a.Value = argv[i+1]
 			}
 			rs, as = append(rs, byKey[words[i]]), append(as, a)

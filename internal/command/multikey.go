@@ -34,7 +34,7 @@ func msetNX(rs []*Record, as []Args, e *Env) Reply {
 		}
 	}
 	for i, r := range rs {
-		r.put(as[i].Value, 0, e)
+		r.putString(as[i].Value, 0, e)
 	}
 	return intReply(1)
 }

@@ -20,7 +20,7 @@ func tinyPieces(pageBytes int) tree.Config {
 	}
 }
 
-// stringCommands has a template for each command that can see a string. drawStringCommand fills in the words that
+// stringCommands has a template for each command that can see a string. fillStringCommand fills in the words that
 // begin with "$".
 var stringCommands = []string{
 	"append $key $value", "append $key $value", "setrange $key $byte $value", "setrange $key $byte $value",
@@ -37,7 +37,11 @@ var stringCommands = []string{
 }
 
 func drawStringCommand(f *syntaxFuzzer) []string {
-	words := strings.Fields(f.pick(stringCommands...))
+	return fillStringCommand(f, f.pick(stringCommands...))
+}
+
+func fillStringCommand(f *syntaxFuzzer, template string) []string {
+	words := strings.Fields(template)
 	for i, word := range words {
 		switch word {
 		case "$key":

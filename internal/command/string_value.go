@@ -4,11 +4,13 @@ import (
 	"iter"
 
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
 // A string is flat or paged. A flat one is the value of its record. A paged one is a collection of pieces
 // (string_pieces.go), so a command costs what it touches. Whatever replaces a whole string writes a flat one,
-// and a partial write makes a long one paged. The rules of collection.go apply to the handlers of both.
+// unless it exceeds Env.MaxValue. A partial write makes a much shorter one paged. The rules of collection.go apply to
+// the handlers of both.
 
 // isString reports whether the record is a flat or a paged string, or does not exist.
 func (r *Record) isString() bool { return r.Type == kv.TypeString || r.Type == kv.TypePagedString }
@@ -71,6 +73,32 @@ func (r *Record) replyString(e *Env) Reply {
 		return Reply{Kind: Bulk, Hits: 1, Bytes: r.readWhole(e)}
 	}
 	return r.replyValue()
+}
+
+// putString is put for a client's string, which is paged if it is too long for a record.
+func (r *Record) putString(value []byte, expiry int64, e *Env) {
+	hasExpired := expiry != 0 && expiry <= e.Now
+	if hasExpired || e.fitsRecord(len(value)) {
+		r.put(value, expiry, e)
+		return
+	}
+	e.Trees.CloseAll()
+	p := beginLongString(len(value), e)
+	p.appendAt(value, 0)
+	r.putLongString(p.c, expiry)
+}
+
+// fitsRecord reports whether a string that is written whole stays flat. Where none may be paged, DS ANYSIZE admits
+// longer ones than MaxValue.
+func (e *Env) fitsRecord(length int) bool {
+	return int64(length) <= e.MaxValue || e.MaxString() == e.MaxValue && length <= kv.MaxRestoredString
+}
+
+// putLongString replaces a value of any type with a string above Env.MaxValue.
+func (r *Record) putLongString(c *tree.Collection, expiry int64) {
+	r.putCollection(kv.TypePagedString, c)
+	r.Expiry = expiry
+	r.Level = kv.LevelSites
 }
 
 // StringLength returns the length of the string. The head of a flat one suffices.
@@ -151,7 +179,7 @@ func (s *stringValue) WriteAt(b []byte, offset int) {
 	s.written = true
 }
 
-// MaxString returns the length in bytes to which partial writes may extend a string. One above MaxValue is paged.
+// MaxString returns the maximum length of a string, in bytes. One above MaxValue is paged.
 func (e *Env) MaxString() int64 {
 	if e.LongStrings && e.Level >= kv.LevelSites && e.exceedsFlat(int(e.MaxValue)+1) {
 		return maxRedisString

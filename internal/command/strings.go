@@ -101,7 +101,7 @@ func set(r *Record, a *Args, e *Env) Reply {
 	if a.Flags&KeepTTL != 0 {
 		expiry = r.Expiry
 	}
-	r.put(value, a.expiry(expiry, e), e)
+	r.putString(value, a.expiry(expiry, e), e)
 	return reply
 }
 
@@ -153,9 +153,6 @@ func appendValue(r *Record, a *Args, e *Env) Reply {
 	if int64(n) > e.MaxString() {
 		return e.refuseLength(errBeyondRedis)
 	}
-	if int64(len(a.Value)) > e.MaxValue {
-		return errorReply(ErrTooLong)
-	}
 	s.WriteAt(a.Value, s.Len())
 	s.save()
 	return intReply(int64(n))
@@ -203,7 +200,7 @@ func setRange(r *Record, a *Args, e *Env) Reply {
 	if a.N > maxRedisString || end > maxRedisString {
 		return errorReply(errBeyondRedis)
 	}
-	if end > e.MaxString() || int64(len(a.Value)) > e.MaxValue {
+	if end > e.MaxString() {
 		return errorReply(ErrTooLong)
 	}
 	s := r.openString(e)

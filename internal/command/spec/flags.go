@@ -38,13 +38,14 @@ const (
 	ReadsAllKeys // returns the values of any keys, without naming them
 	Polling      // is sent continuously by an archiver or indexer, and stores no value
 	NeedsAllKeys // affects every key, so the user must be allowed to read and write all
+	LongValues   // its values may be strings above --max-value
 )
 
 // flagNames is indexed by bit number.
 var flagNames = strings.Fields(`write readonly denyoom admin pubsub noscript blocking loading stale skip_monitor
 	skip_slowlog fast no_auth no_mandatory_keys no_async_loading no_multi movablekeys allow_busy
 	may_write channel channels patterns shard two_databases sorts no_data own_request reads_all_keys polling
-	needs_all_keys`)
+	needs_all_keys long_values`)
 
 // Reported returns the space-separated names of the flags that COMMAND reports.
 func (f Flags) Reported() string {

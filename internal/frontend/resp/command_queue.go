@@ -45,7 +45,7 @@ func (q *commandQueue) add(c *call) {
 // parse returns the commands, whose words point into the chunks. No chunk may be taken.
 func (q *commandQueue) parse(limits *Limits) iter.Seq2[*commandSpec, [][]byte] {
 	return func(yield func(*commandSpec, [][]byte) bool) {
-		p, words := parser{limits: limits}, make([][]byte, 0, q.words)
+		p, words := parser{limits: limits, maxString: limits.MaxString}, make([][]byte, 0, q.words)
 		names := spec.Names{Renamed: limits.Renamed} // a module may have been hidden since
 		for _, chunk := range q.chunks {
 			for ; len(chunk) > 0; p.reset() {

@@ -50,7 +50,7 @@ func (h *handlers) init(host Host, c *call, messages *messageWriter, checks chec
 	h.keyspace = keyspaceHandler{clock: host, host: host, client: client}
 	h.latency = latencyHandler{host: host}
 	h.migrate = migrateHandler{host: host, handlers: h, client: client}
-	h.monitor = monitorHandler{host: host}
+	h.monitor = monitorHandler{host: host, client: client}
 	h.pause = pauseHandler{host: host, checks: checks}
 	h.pubsub = pubsubHandler{host: host, messages: messages}
 	h.scripts = scriptHandler{host: host, handlers: h, client: client, stats: c.stats, auth: &h.auth, monitor: &h.monitor, tracking: &h.tracking}

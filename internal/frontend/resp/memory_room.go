@@ -6,6 +6,7 @@ import (
 	"reflect"
 
 	"github.com/distributedstorage/ds/internal/command/script"
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // Room is the part of the router's memory that a session may use, in bytes. Unlike Limits, it changes over time. A
@@ -51,6 +52,18 @@ func (c *clientState) countTransactionBytes() int {
 	return min(c.limits.MaxTransaction, c.room.Transaction)
 }
 
+// FitString returns the length of the longest string that GET can return within a transaction budget, which counts
+// a reply twice, beside its keys and pages.
+func FitString(budget int) int { return budget/2 - budget/64 }
+
+// countStringBytes returns the part of Limits.MaxString that the format level and the room allow.
+func (c *clientState) countStringBytes() int {
+	if c.level < kv.LevelSites {
+		return 0
+	}
+	return min(c.limits.MaxString, FitString(cmp.Or(c.room.Transaction, math.MaxInt)))
+}
+
 // countListingBytes returns the length of the longest listing of keys.
 func (c *clientState) countListingBytes() int {
 	return min(c.limits.MaxReply, cmp.Or(c.room.Listing, math.MaxInt))
@@ -70,7 +83,8 @@ func (s *Session) skipIfTooLarge() {
 		return
 	}
 	if argumentBytes*p.argc+arrivingCopies*p.total > s.client.room.countWorkBytes() {
-		p.skipping, p.args, p.exceeded = true, nil, exceededLimit{text: errNoRoom}
+		p.skip(errNoRoom)
+		p.args = nil
 	}
 }
 

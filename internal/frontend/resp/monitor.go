@@ -17,6 +17,7 @@ type monitorHandler struct {
 		BrokerHost
 		ClientHost
 	}
+	client *clientState
 }
 
 func (h *monitorHandler) monitor(c *call) {
@@ -57,6 +58,8 @@ func (h *monitorHandler) feedLine(line []byte, cmd *commandSpec, argv [][]byte) 
 		case i > 0 && hide > 0:
 			line = append(line, `"(redacted)"`...)
 			hide--
+		case len(a) > max(h.client.limits.MaxValue, kv.MaxKey): // its escapes could take four times its length
+			line = appendQuoted(line, fmt.Appendf(nil, "%s... (%d more bytes)", a[:maxLoggedWordBytes], len(a)-maxLoggedWordBytes))
 		default:
 			line = appendQuoted(line, a)
 		}

@@ -18,7 +18,7 @@ const (
 	parseIncomplete parseResult = iota // the command is incomplete
 	parseEmpty                         // an empty line or array, which is ignored
 	parseOK                            // a complete command; see parser.arguments
-	parseTooLarge                      // a complete command that exceeds a limit; see parser.limitErrorText
+	parseTooLarge                      // a complete command that exceeds a limit; reply with parser.limitError
 	parseFailed                        // a protocol error; reply with parser.protocolError, then close
 )
 
@@ -49,18 +49,13 @@ type parser struct {
 	args   []span
 	inline [][]byte
 
+	maxString     int  // the part of Limits.MaxString that applies
+	hasLongString bool // an argument needs that limit
+
 	framesOnly    bool // every array is skipped: see Framer
 	skipping      bool
-	exceeded      exceededLimit
+	limitError    string // why the command is skipped
 	protocolError string
-}
-
-// exceededLimit is the reason why a command is skipped: one argument, or the whole command, is too large.
-type exceededLimit struct {
-	text   string // set if the whole command exceeds a limit
-	index  int
-	length int
-	name   []byte
 }
 
 // reset prepares the parser for the next command.
@@ -69,7 +64,7 @@ func (p *parser) reset() {
 		p.args = nil
 	}
 	p.state, p.pos, p.left, p.total, p.skipping = atStart, 0, 0, 0, false
-	p.args, p.inline = p.args[:0], nil
+	p.args, p.inline, p.hasLongString = p.args[:0], nil, false
 }
 
 // takeSkipped returns the number of bytes that the caller must not pass again.
@@ -170,7 +165,7 @@ func (p *parser) parseArrayHeader(b []byte, authenticated bool) parseResult {
 	p.argc, p.left, p.state = int(n), int(n), atHeader
 	p.skipping = p.framesOnly
 	if p.argc > p.limits.MaxArguments {
-		p.skipping, p.exceeded = true, exceededLimit{text: "ERR the command has more arguments than the limit of " + strconv.Itoa(p.limits.MaxArguments)}
+		p.skip("ERR the command has more arguments than the limit of " + strconv.Itoa(p.limits.MaxArguments))
 	}
 	return parseOK
 }
@@ -187,27 +182,47 @@ func (p *parser) parseBulkHeader(b []byte, authenticated bool) parseResult {
 	}
 	p.need, p.state = int(n), atBody
 	p.total += p.need
-	// A stored key may exceed Limits.MaxKey, so admission decides about arguments up to kv.MaxKey.
-	tooLong := p.need > max(p.limits.MaxKey, p.limits.MaxValue)
-	if !p.skipping && (tooLong && p.need > kv.MaxKey || p.total > p.limits.MaxCommand) {
-		p.startSkipping(b, tooLong)
+	isShort := p.need <= p.limits.MaxValue && p.total <= p.limits.MaxCommand && !p.hasLongString
+	if !p.skipping && !isShort {
+		p.checkLengths(b)
 	}
 	return parseOK
 }
 
-// startSkipping begins to discard a command that exceeds a limit, without buffering it.
-func (p *parser) startSkipping(b []byte, tooLong bool) {
-	p.skipping = true
-	p.exceeded = exceededLimit{index: p.argc - p.left, length: p.need}
-	if !tooLong {
-		p.exceeded.text = "ERR the command is longer than the limit of " + strconv.Itoa(p.limits.MaxCommand) + " bytes, which grows with --transaction-budget"
+// checkLengths begins to discard the command, without buffering it, if the announced argument exceeds a limit.
+func (p *parser) checkLengths(b []byte) {
+	text, limit := "", p.limits.MaxCommand
+	isLong := p.need > max(p.limits.MaxKey, p.limits.MaxValue)
+	if isLong {
+		text = p.checkArgument(b)
+		p.hasLongString = p.hasLongString || text == ""
 	}
-	if len(p.args) > 0 {
-		name := b[p.args[0].from:p.args[0].to]
-		p.exceeded.name = append([]byte(nil), name[:min(len(name), 128)]...)
+	if p.hasLongString {
+		limit = p.limits.MaxLongCommand()
 	}
-	p.args = p.args[:0]
+	switch {
+	case p.total <= limit && p.need <= kv.MaxKey: // a stored key may exceed Limits.MaxKey, so admission decides
+	case text != "":
+		p.skip(text)
+	case p.total > limit:
+		p.skip("ERR the command is longer than the limit of " + strconv.Itoa(limit) + " bytes, which grows with --transaction-budget")
+	}
 }
+
+// checkArgument returns the error for the announced argument, which exceeds Limits.MaxKey, or "".
+func (p *parser) checkArgument(b []byte) string {
+	var row *spec.Row
+	if len(p.args) > 0 {
+		row = spec.Names{Renamed: p.limits.Renamed}.Lookup([][]byte{b[p.args[0].from:p.args[0].to]})
+	}
+	if row != nil && bindingOf(row).isKey(len(p.args), p.argc) {
+		return command.KeyLimitText(p.need, p.limits.MaxKey)
+	}
+	rules := command.Rules{MaxValue: p.limits.MaxValue, MaxString: p.maxString}
+	return rules.CheckValue(row, len(p.args), p.need)
+}
+
+func (p *parser) skip(text string) { p.skipping, p.limitError, p.args = true, text, p.args[:0] }
 
 func (p *parser) parseBulkBody(b []byte) parseResult {
 	if p.skipping {
@@ -246,16 +261,4 @@ func (p *parser) arguments(b []byte, argv [][]byte) [][]byte {
 		argv = append(argv, b[s.from:s.to:s.to])
 	}
 	return argv
-}
-
-// limitErrorText returns the error reply for a skipped command, which names the limit.
-func (p *parser) limitErrorText(c *commandSpec) string {
-	r := &p.exceeded
-	if r.text != "" {
-		return r.text
-	}
-	if c != nil && c.isKey(r.index, p.argc) {
-		return command.KeyLimitText(r.length, p.limits.MaxKey)
-	}
-	return command.ValueLimitText(spec.Lookup([][]byte{r.name}), r.length, p.limits.MaxValue)
 }

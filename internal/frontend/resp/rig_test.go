@@ -43,6 +43,7 @@ type testHost struct {
 	archive      health.ArchiveWatch
 	standby      *health.Standby
 
+	levelsBehind  kv.FormatLevel
 	role          status.Role
 	afterReceipts []step.Input
 
@@ -72,7 +73,7 @@ func (h *testHost) TakeMessages(step.ConnID) []*pubsub.Message {
 }
 func (h *testHost) WithBroker(f func(*pubsub.Broker)) { f(h.broker) }
 func (h *testHost) ModuleAccess() spec.ModuleAccess   { return h.modules }
-func (*testHost) FormatLevel() kv.FormatLevel         { return kv.NewestLevel }
+func (h *testHost) FormatLevel() kv.FormatLevel       { return kv.NewestLevel - h.levelsBehind }
 func (*testHost) JobQueues() JobQueues                { return JobQueues{} }
 
 func (h *testHost) BeginBatch() (int64, Checks) {

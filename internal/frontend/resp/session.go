@@ -312,6 +312,7 @@ func (s *Session) parse(b []byte) int {
 			break
 		}
 		s.parser.limits = s.client.limits // DS ANYSIZE and RESET change them
+		s.parser.maxString = s.client.countStringBytes()
 		result := s.parser.next(b[from:], s.client.authenticated)
 		if result == parseIncomplete {
 			s.skipIfTooLarge()
@@ -350,7 +351,7 @@ func (s *Session) execute(result parseResult, b []byte) bool {
 		s.dispatcher.call.ownsInput = s.input.yieldsToCommand(size, len(b)-s.parser.pos)
 		return s.dispatcher.dispatch(b[:s.parser.pos], s.argv, size)
 	case parseTooLarge:
-		s.dispatcher.handlers.transaction.tx.reject(&s.dispatcher.call, s.parser.limitErrorText(lookup(s.parser.exceeded.name)))
+		s.dispatcher.handlers.transaction.tx.reject(&s.dispatcher.call, s.parser.limitError)
 	case parseFailed:
 		s.dispatcher.call.fail(s.parser.protocolError)
 		s.client.quitting = true

@@ -19,6 +19,6 @@ func pubsubCommands() []commandSpec {
 		{name: "pubsub|help", run: stateless(subcommandHelp)},
 		{name: "pubsub|shardchannels", run: pubsubFamily.run((*pubsubHandler).channels)},
 		{name: "pubsub|shardnumsub", run: pubsubFamily.run((*pubsubHandler).numSub)},
-		{name: "monitor", differs: "the commands of a transaction are shown when they are queued. A monitoring client can still run other commands.", exclusive: true, run: monitorFamily.run((*monitorHandler).monitor)},
+		{name: "monitor", differs: "the commands of a transaction are shown when they are queued. A monitoring client can still run other commands. A string above `--max-value` may be abbreviated.", exclusive: true, run: monitorFamily.run((*monitorHandler).monitor)},
 	}
 }

@@ -38,7 +38,8 @@ func (in *spooledInput) isStuck() bool {
 // awaitsClient reports whether the session's current command is still arriving, and not too long to run.
 func (in *spooledInput) awaitsClient() bool {
 	isIncomplete := in.framer.CountRest() == 0 && (in.framer.ExpectsMore() || in.bytes == 0)
-	return isIncomplete && !in.ended && in.bytes <= in.conn.server.cfg.Limits.MaxCommand
+	limits := &in.conn.server.cfg.Limits
+	return isIncomplete && !in.ended && in.bytes <= max(limits.MaxCommand, limits.MaxLongCommand())
 }
 
 // hasSpooledCommandsLocked reports whether spooled input waits for the router.

@@ -92,6 +92,7 @@ func newCollectionWorkload(e *env, model *replicaModel, scripts *scriptChecker) 
 		unchecked: map[uint64]func(*step.Reply, []byte){}, swaps: e.p.stream(79).IntN(swapsOneIn) == 0,
 		generator: collectionGenerator{
 			rng: e.p.stream(0xc013), onlyStrings: !e.p.Collections, edits: e.p.Edits, fullSizes: e.p.FullSizes,
+			longStrings: e.p.Config.LongStrings,
 		},
 	}
 }
@@ -108,7 +109,7 @@ func (cw *collectionWorkload) currentHistory() *collectionHistory {
 		return nil
 	}
 	h := &collectionHistory{db: collectionDB + kv.DB(2*n)}
-	h.keys, h.MaxValue = historyKeys(h.db), cw.p.Config.MaxValue
+	h.keys, h.MaxValue, h.LongStrings = historyKeys(h.db), cw.p.Config.MaxValue, cw.p.Config.LongStrings
 	cw.histories, cw.generator.kind = append(cw.histories, h), cw.generator.drawKind()
 	cw.tracef("collection history %d has databases %d and %d", n, h.db, h.db+1)
 	return h

@@ -60,6 +60,7 @@ type collectionGenerator struct {
 	onlyStrings bool   // statements use only the string keys
 	edits       bool   // see Params.Edits
 	fullSizes   bool   // see Params.FullSizes
+	longStrings bool   // see step.Config.LongStrings
 	lastKey     int
 
 	elements, values, expiries int // generated so far

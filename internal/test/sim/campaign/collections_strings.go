@@ -35,6 +35,9 @@ func (g *collectionGenerator) drawStringCommand() oracle.Statement {
 		if g.edits && describesStorage { // the model's strings are never paged
 			continue
 		}
+		if g.longStrings && (cmd.Name == "dump" || cmd.Name == "lcs") { // nor does MaxValue limit them
+			continue
+		}
 		words, syntax := strings.Split(cmd.Name, "|"), cmd.Args
 		if cmd == command.MSetEX { // numkeys must match
 			words, syntax = g.drawArguments(syntax[:2], words), syntax[2:]
@@ -110,7 +113,7 @@ func (g *collectionGenerator) drawArgument(a *spec.Arg) string {
 	case a.Type == "double":
 		return choose("0.5", "-3", "1e2")
 	}
-	return g.drawValue()
+	return g.lengthen(g.drawValue())
 }
 
 // drawValue usually returns a new value, and otherwise a number or a recent value.

@@ -55,6 +55,22 @@ func (p *Params) drawEdits() {
 	p.LowLevel = mayBeginLow && rng.IntN(lowLevelOneIn) == 0
 }
 
+// maxShrunkenValue is a Config.MaxValue that the strings of the workload can exceed.
+const maxShrunkenValue = 300
+
+// drawLongStrings lets strings exceed a shrunken Config.MaxValue, in runs whose format level never changes.
+func (p *Params) drawLongStrings() {
+	p.Config.LongStrings = p.Edits && p.Config.MaxValue == maxShrunkenValue && !p.LowLevel && !p.JournalFaults
+}
+
+// lengthen makes some texts exceed Config.MaxValue, if the run allows that.
+func (g *collectionGenerator) lengthen(text string) string {
+	if !g.longStrings || g.rng.IntN(3) > 0 {
+		return text
+	}
+	return text + strings.Repeat("~", maxShrunkenValue+g.rng.IntN(maxShrunkenValue))
+}
+
 // appendCommand returns the command that extends a register. The checks of registers identify each value by
 // its record's checksum, and the faults spare no pages. So a register must not become paged.
 func (p *Params) appendCommand() *command.Command {
@@ -87,7 +103,7 @@ func (g *collectionGenerator) drawEditWord(word string) string {
 		return "$.o.m" + strconv.Itoa(g.rng.IntN(12))
 	case "$T":
 		g.elements++
-		return strings.Repeat(fmt.Sprintf("t%03d", g.elements%1000), scale(1+g.rng.IntN(pick(g.rng, 10, 30))))
+		return g.lengthen(strings.Repeat(fmt.Sprintf("t%03d", g.elements%1000), scale(1+g.rng.IntN(pick(g.rng, 10, 30)))))
 	case "$o":
 		return strconv.Itoa(g.rng.IntN(scale(pick(g.rng, 60, 60, 400))))
 	case "$b":

@@ -104,6 +104,7 @@ func drawParams(seed uint64, rng *rand.Rand) *Params {
 	p.drawSlowReaders()
 	p.drawStandby()
 	p.widenLanesForIndex()
+	p.drawLongStrings()
 	return p
 }
 
@@ -123,7 +124,7 @@ func drawConfig(rng *rand.Rand) step.Config {
 	cfg.LaneBytes = pick[int64](rng, 300, 64<<20, 64<<20, 64<<20)
 	cfg.MaxOperations = pick(rng, 6, 1<<17, 1<<17, 1<<17)
 	cfg.LargeBytes = pick[int64](rng, 1, 100_000, 128<<20)
-	cfg.MaxValue = pick[int64](rng, 300, 4<<20, 4<<20)
+	cfg.MaxValue = pick[int64](rng, maxShrunkenValue, 4<<20, 4<<20)
 	cfg.SweepMillis = pick[int64](rng, 0, 500, 2000, 9000)
 	cfg.RepairWindow = pick(rng, 1, 8, 128, 4096)
 	cfg.SlowMisses = pick(rng, 1, 1, 2, 3)

@@ -207,7 +207,7 @@ func (ks *keyspace) apply(s *Statement, c *searchCall) string {
 	case strings.HasPrefix(s.Argv[0], "json."):
 		return ks.applyToDocument(s, c.maxValue)
 	case s.editsString():
-		return ks.applyToBytes(s, c.maxValue)
+		return ks.applyToBytes(s, c.maxString)
 	}
 	switch s.Argv[0] {
 	case "lmove", "blmove":

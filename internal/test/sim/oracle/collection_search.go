@@ -3,6 +3,7 @@ package oracle
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 )
@@ -90,6 +91,15 @@ func (c *CollectionCall) String() string {
 type CollectionHistory struct {
 	Calls    []*CollectionCall
 	MaxValue int64 // bytes
+	// LongStrings means that MaxValue does not limit strings.
+	LongStrings bool
+}
+
+func (h *CollectionHistory) maxString() int64 {
+	if h.LongStrings {
+		return math.MaxInt32
+	}
+	return h.MaxValue
 }
 
 // maxCollectionStates is the state budget of a search. Most searches need as many states as there are calls.
@@ -109,7 +119,9 @@ func (h *CollectionHistory) CheckLinearizable() error {
 		if c.NoEffect || c.Unknown && !c.Writes() {
 			continue
 		}
-		s.calls = append(s.calls, searchCall{CollectionCall: c, keys: c.Keys(), maxValue: h.MaxValue, excused: h.ExcusesAbort(c)})
+		s.calls = append(s.calls, searchCall{
+			CollectionCall: c, keys: c.Keys(), maxValue: h.MaxValue, maxString: h.maxString(), excused: h.ExcusesAbort(c),
+		})
 		if !c.Unknown {
 			left++
 		}
@@ -214,11 +226,12 @@ type searchPlace struct {
 
 type searchCall struct {
 	*CollectionCall
-	keys     KeySet
-	maxValue int64
-	follows  []int // the calls of its pipeline that must take effect first
-	precedes bool  // another call follows it
-	excused  bool  // see ExcusesAbort
+	keys      KeySet
+	maxValue  int64
+	maxString int64
+	follows   []int // the calls of its pipeline that must take effect first
+	precedes  bool  // another call follows it
+	excused   bool  // see ExcusesAbort
 }
 
 type collectionSearch struct {

@@ -61,7 +61,7 @@ func (ks *keyspace) applyToStrings(s *Statement, c *searchCall) string {
 		records[i] = byKey[k]
 	}
 	trees := &tree.Reader{Cache: &tree.Cache{Config: tree.Config{Work: math.MaxInt}}} // for DUMP and SORT
-	reply := cmd.Do(records, parsed.Args, &command.Env{Now: fixedNow, MaxValue: c.maxValue, Trees: trees}, nil)
+	reply := cmd.Do(records, parsed.Args, &command.Env{Now: fixedNow, MaxValue: c.maxString, Trees: trees}, nil)
 	for k, r := range byKey {
 		switch {
 		case r == nil || !r.Modified():

@@ -16,7 +16,7 @@ func (s *Statement) editsString() bool {
 }
 
 // applyToBytes runs one of these commands.
-func (ks *keyspace) applyToBytes(s *Statement, maxValue int64) string {
+func (ks *keyspace) applyToBytes(s *Statement, maxString int64) string {
 	members, ok := ks.open(s.key(1), "string")
 	if !ok {
 		return replyWrongType
@@ -25,7 +25,7 @@ func (ks *keyspace) applyToBytes(s *Statement, maxValue int64) string {
 	if !s.Writes() {
 		return reply
 	}
-	if int64(len(b)) > maxValue {
+	if int64(len(b)) > maxString {
 		return replyError
 	}
 	ks.save(s.key(1), "string", []member{{name: string(b)}})

@@ -101,3 +101,24 @@ func TestTransactionsCountTheirMemory(t *testing.T) {
 		report("%s %.20s with %d bytes: each part counts %d bytes, and uses %d", s.prefix, s.part, s.valueBytes, counted/txnParts, used/txnParts)
 	}
 }
+
+// No budget counts a transaction that has ended, so the next one may need all of its memory.
+func TestEndedTransactionKeepsNoMemory(t *testing.T) {
+	for _, s := range []txnShape{
+		{prefix: "exists", part: strings.Repeat("k", 1000) + "#"},
+		{part: "set key:# $", valueBytes: 1000},
+	} {
+		q := newQueueRig(t)
+		cfg := &q.core.base.Config
+		cfg.TxnBytes, cfg.HotBytes, cfg.ReplicatedJournal = 64<<20, 0, true // so a bulk transaction has a turn
+		q.onReply = func(step.Reply) {}
+		before := allocs.Live()
+		q.deliver(s.buildInput(q))
+		q.settle()
+		q.wait(200)
+		q.due, q.stored, q.disk, q.e = nil, nil, nil, step.Effects{}
+		if kept := allocs.Live() - before; q.core.work.TxnBytes > 0 || kept > 2*laneBytes {
+			t.Errorf("%s %.20s: %d bytes are counted, and %d are in use", s.prefix, s.part, q.core.work.TxnBytes, kept)
+		}
+	}
+}

@@ -280,6 +280,6 @@ func (m *Manager) countLostPage() { m.Stats.PagesLost++ }
 func (m *Manager) Tick() {
 	if runs := &m.longRuns; len(runs.paused) > 0 {
 		runs.paused[0].wake()
-		runs.paused = runs.paused[1:]
+		runs.paused = slices.Delete(runs.paused, 0, 1)
 	}
 }

@@ -127,7 +127,7 @@ func (c *Txns) advanceWindow(w *window) {
 			c.Time.TickWithin(1)
 			return
 		}
-		w.backlog = w.backlog[1:]
+		w.backlog[0], w.backlog = pacedOp{}, w.backlog[1:] // a stale pointer would keep its chunk of the slab
 		c.enterWindow(w, p)
 	}
 }

@@ -63,7 +63,7 @@ func (s *fiveServers) heal(router int, servers ...int) {
 func (s *fiveServers) leaderNumber() int { return slices.Index(s.Routers, s.leader()) }
 
 // countTakeovers returns how often any router has become the leader.
-func (s *fiveServers) countTakeovers() (count int) {
+func (s *scenario) countTakeovers() (count int) {
 	s.Helper()
 	for _, p := range s.Routers {
 		s.retry("a router returns its metrics", func(ctx context.Context) error {

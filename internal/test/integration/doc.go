@@ -48,7 +48,8 @@
 //     TestRouterOutOfMemory, TestServerOutOfDescriptors, TestRouterCrowdedWithClients
 //   - scripts that never end, or exhaust memory; a router that stops during a script: TestEndlessScripts,
 //     TestScriptsThatExhaustMemory, TestRouterStopsDuringScript
-//   - transactions up to and beyond their budget: TestLargeTransactions, TestTransactionsBeyondTheBudget
+//   - transactions up to and beyond their budget: TestLargeTransactions, TestTransactionsBeyondTheBudget,
+//     TestLargestTransactionCausesNoFailover
 //   - FLUSHDB while replicas are down; expiry racing kills: TestFlushWhileReplicasAreDown, TestExpiryRacesKills
 //   - log rate limiting during persistent faults: TestPersistentFaultsDoNotFloodLog
 //   - SIGHUP and a closed log pipe; failing system calls (needs strace):

@@ -265,13 +265,18 @@ section_chaos() {
 
 section_containers() { TEST_E2E=1 with_images gotest "${parallel[@]}" -skip "$(tests "$apart")" $(marked e2e); }
 
+# The smallest container, full of keys, has the least memory to spare.
+section_limits() {
+	with_images go run ./internal/test/bench limits -sizes 128 -parties store -states full -rows 'del,multi*,tracking'
+}
+
 sections=()
 for name in "${@:?name a tier: unit, integration, sim, compat or e2e}"; do
 	case $name in
 	integration) sections+=(unit_all doctest race large mixed processes serial) ;;
 	sim) sections+=(campaign) ;;
 	compat) sections+=(releases clients redis) ;;
-	e2e) sections+=(chaos containers) ;;
+	e2e) sections+=(chaos containers limits) ;;
 	*)
 		declare -F "section_$name" >/dev/null || { echo "unknown tier or section: $name" >&2; exit 2; }
 		sections+=("$name")

@@ -115,6 +115,7 @@ func (p *pieces) copyTo(b []byte, offset int) {
 func (p *pieces) copyRange(from, to int) []byte {
 	p.e.reserveReply(to - from)
 	p.e.Trees.Charge((to - from) / len(zeros)) // the gaps are not free either
+	p.e.Heap.MakeRoom(to - from)
 	b := make([]byte, to-from)
 	p.copyTo(b, from)
 	return b

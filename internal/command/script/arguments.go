@@ -27,6 +27,7 @@ func (r *execution) allocateText(n int) []byte {
 	a := &r.args
 	r.ChargeBytes(n)
 	if n > maxShortArgument {
+		r.call.Heap.MakeRoom(n)
 		return make([]byte, 0, n)
 	}
 	if a.free == nil || n > cap(a.free) {

@@ -28,6 +28,7 @@ type Call struct {
 	Level     kv.FormatLevel // of the store
 	Seed      uint64
 	Limits    Limits
+	Heap      kv.Heap
 
 	// Host runs the commands without keys. If it is nil, they fail.
 	Host Host

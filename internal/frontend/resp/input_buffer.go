@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
@@ -12,6 +13,7 @@ import (
 type inputBuffer struct {
 	buf   []byte
 	start int // offset of the first unparsed byte
+	heap  kv.Heap
 }
 
 func (b *inputBuffer) unparsed() []byte { return b.buf[b.start:] }
@@ -40,16 +42,20 @@ func (b *inputBuffer) replace(data []byte) {
 func (b *inputBuffer) append(data []byte, argumentEnd int) {
 	b.compact()
 	if need := len(b.buf) + len(data); need > cap(b.buf) {
-		capacity := 2 * need
+		capacity := need + min(need, max(maxDoubledBytes, need/4))
 		if end := b.start + addTrailingRoom(argumentEnd); argumentEnd > 0 && end >= need {
 			capacity = wire.ChooseCapacity(need, end, 2)
 		}
+		b.heap.MakeRoom(capacity)
 		bigger := make([]byte, len(b.buf), max(need, capacity))
 		copy(bigger, b.buf)
 		b.buf = bigger
 	}
 	b.buf = append(b.buf, data...)
 }
+
+// maxDoubledBytes is the length above which a buffer grows by less, unless an argument needs more.
+const maxDoubledBytes = 8 << 20
 
 // The read that completes an argument often has more, such as an option or EXEC. A long argument gets room for that,
 // up to the length of a read, or the last bytes would double its buffer.

@@ -115,3 +115,16 @@ func TestLongStringMustFitTheRoom(t *testing.T) {
 	r.feed(command[len(command)-1:])
 	require.Equal(t, strings.Contains(r.takeOutput(), "(--transaction-budget)"), true)
 }
+
+// The input buffer and each copy of a long string are announced, so that the driver can free the ones before.
+func TestLongAllocationsAreAnnounced(t *testing.T) {
+	r, announced := newLongStringRig(), 0
+	r.limits.Heap = func(bytes int) {
+		if bytes >= longestString {
+			announced++
+		}
+	}
+	r.s = New(1, r.limits, r.host)
+	r.callInPieces("EVAL redis.call('set',KEYS[1],ARGV[1]) 1 k $v", longestString)
+	require.Equal(t, announced, 3)
+}

@@ -41,6 +41,7 @@ const (
 // New returns the session of a connection. All sessions of a listener share limits and host.
 func New(id step.ConnID, limits *Limits, host Host) *Session {
 	s := &Session{client: clientState{id: id, limits: limits}, parser: parser{limits: limits}}
+	s.input.heap = limits.Heap
 	s.stats = statsRecorder{host: host, client: &s.client}
 	s.replies.stats = &s.stats
 	s.requests = requestWriter{
@@ -271,7 +272,7 @@ func (s *Session) Shrink() {
 	}
 	s.replies.slots, s.replies.freeBuffers, s.argv, s.stats.counts = nil, nil, nil, Counts{}
 	if len(s.input.unparsed()) == 0 {
-		s.input = inputBuffer{}
+		s.input.buf, s.input.start = nil, 0
 	}
 	if len(s.replies.out) == 0 {
 		s.replies.out = nil
@@ -347,6 +348,7 @@ func (s *Session) execute(result parseResult, b []byte) bool {
 		if size == 0 {
 			size = s.parser.pos // an inline command announces no lengths
 		}
+		s.client.limits.Heap.MakeRoom(size) // the command may copy its arguments
 		s.dispatcher.call.inputFollows = s.parser.pos < len(b)
 		s.dispatcher.call.ownsInput = s.input.yieldsToCommand(size, len(b)-s.parser.pos)
 		return s.dispatcher.dispatch(b[:s.parser.pos], s.argv, size)

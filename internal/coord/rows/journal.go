@@ -57,7 +57,8 @@ func (c *Journal) Put(key []byte, parts ...[]byte) { c.emit(c.makePut(key, parts
 
 // Reserve makes room in the step's effects for operations with this many copied bytes, and for a few more.
 func (c *Journal) Reserve(operations, bytes int) {
-	const spareShare = 16
+	const spareShare, operationBytes = 16, 56
+	c.Config.Heap.MakeRoom(operationBytes*operations + 2*bytes) // the journal's batch copies those
 	e := c.Effects
 	e.Journal = step.Grow(e.Journal, operations+operations/spareShare)
 	e.JournalBytes = step.Grow(e.JournalBytes, bytes+bytes/spareShare)

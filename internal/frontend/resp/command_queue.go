@@ -3,6 +3,7 @@ package resp
 import (
 	"bytes"
 	"iter"
+	"math"
 
 	"github.com/distributedstorage/ds/internal/command/spec"
 )
@@ -42,11 +43,16 @@ func (q *commandQueue) add(c *call) {
 	}
 }
 
+// noLimits is for commands that have passed the limits of their arrival.
+var noLimits = Limits{
+	MaxValue: math.MaxInt, MaxCommand: math.MaxInt, MaxArguments: math.MaxInt, MaxInline: math.MaxInt, MaxBulk: math.MaxInt,
+}
+
 // parse returns the commands, whose words point into the chunks. No chunk may be taken.
-func (q *commandQueue) parse(limits *Limits) iter.Seq2[*commandSpec, [][]byte] {
+func (q *commandQueue) parse(renamed spec.Renamed) iter.Seq2[*commandSpec, [][]byte] {
 	return func(yield func(*commandSpec, [][]byte) bool) {
-		p, words := parser{limits: limits, maxString: limits.MaxString}, make([][]byte, 0, q.words)
-		names := spec.Names{Renamed: limits.Renamed} // a module may have been hidden since
+		p, words := parser{limits: &noLimits}, make([][]byte, 0, q.words)
+		names := spec.Names{Renamed: renamed} // a module may have been hidden since
 		for _, chunk := range q.chunks {
 			for ; len(chunk) > 0; p.reset() {
 				p.next(chunk, true)

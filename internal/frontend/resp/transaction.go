@@ -195,7 +195,7 @@ func (h *transactionHandler) build(client *clientState) {
 	}
 	m.commands, m.writes = step.Grow(m.commands, m.queue.commands), false
 	m.bound = append(m.bound, make([]step.Statement, m.queue.commands)...)
-	for cmd, argv := range m.queue.parse(client.limits) {
+	for cmd, argv := range m.queue.parse(client.limits.Renamed) {
 		i := len(m.commands)
 		m.commands = append(m.commands, queuedCommand{cmd: cmd, argv: argv})
 		db = h.bind(client, i, db)

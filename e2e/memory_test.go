@@ -25,7 +25,7 @@ func TestLongestValues(t *testing.T) {
 	const length, clients = 32 << 20, 16
 	patient := redis.NewClient(&redis.Options{Addr: s.Clients, PoolSize: clients, ReadTimeout: -1})
 	defer patient.Close()
-	if err := patient.Set(s.ctx, "longer", make([]byte, length+1), 0).Err(); err == nil {
+	if err := patient.RPush(s.ctx, "longer", make([]byte, length+1)).Err(); err == nil {
 		t.Errorf("%d bytes is not the default maximum value size", length)
 	}
 	round := func(fill byte) {

@@ -54,7 +54,7 @@ func (p *Pool[T]) Each(f func(*T)) {
 	}
 }
 
-// forgetPeak makes the next Trim ignore the objects that were needed until now.
+// forgetPeak makes the next Trim keep only what is needed after this call.
 func (p *Pool[T]) forgetPeak() { p.peak = 0 }
 
 // Trim releases the memory that a burst has left behind. If less than half of the objects were needed since

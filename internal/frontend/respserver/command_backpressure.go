@@ -29,10 +29,14 @@ func (b *commandBudget) init(requestBytes int64) {
 
 // chargeCommandsLocked sets the connection's charge for pending commands that use this many bytes.
 func (c *Conn) chargeCommandsLocked(bytes int) {
-	now := int64(max(0, bytes-exemptCommandBytes))
-	if now != c.mu.commandCharge {
-		c.server.commands.used.Add(now - c.mu.commandCharge)
-		c.mu.commandCharge = now
+	chargeExcess(&c.server.commands.used, &c.mu.commandCharge, bytes-exemptCommandBytes)
+}
+
+// chargeExcess sets a connection's charge to its bytes beyond an exemption, if it has any, and updates the total.
+func chargeExcess(total *atomic.Int64, charge *int64, excess int) {
+	if now := int64(max(0, excess)); now != *charge {
+		total.Add(now - *charge)
+		*charge = now
 	}
 }
 

@@ -118,11 +118,7 @@ func (c *Conn) setRoomLocked() {
 
 // chargeStateLocked sets the connection's charge for a resp.Session.StateBytes.
 func (c *Conn) chargeStateLocked(bytes int) {
-	now := int64(max(0, bytes-exemptStateBytes))
-	if now != c.mu.stateCharge {
-		c.server.memory.state.Add(now - c.mu.stateCharge)
-		c.mu.stateCharge = now
-	}
+	chargeExcess(&c.server.memory.state, &c.mu.stateCharge, bytes-exemptStateBytes)
 }
 
 // trimBuffersLocked limits the buffers that the connection keeps for reuse to an equal part of their share.

@@ -18,7 +18,7 @@ const (
 )
 
 // facts are all that decides a connection's move, except the source and the admission of moveFeed and moveAdmit.
-// They are collected anew for each decision, because any goroutine may change them once the connection's lock is released.
+// They are collected anew for each decision, because any goroutine may change them while the connection is unlocked.
 type facts struct {
 	aborted    bool // the server has closed the connection
 	hungUp     bool // the client has closed its side

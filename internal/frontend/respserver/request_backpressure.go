@@ -14,7 +14,7 @@ const exemptBytes = 16 << 10
 // all connections. While the budget is exhausted, a connection that holds more than exemptBytes is read only
 // during a turn. A turn completes one command: a connection that awaits replies waits for those instead, or one
 // pipeline could take any amount of memory. The rest of the command first arrives in the spool (input_spool.go), and an
-// open transaction moves there (transaction_spool.go), so that no turn waits for a client. There are two kinds of turns:
+// open transaction moves there (transaction_spool.go), so that no turn waits for a client. A turn has two forms:
 //
 //   - Commands that have arrived get grants, which add up to half of the configured limit.
 //   - One connection at a time has the overdraft, in the order of arrival. It serves a command of any size, and also
@@ -298,9 +298,9 @@ func (c *Conn) awaitsRepliesLocked() bool {
 	return c.mu.session.CommandBytes() > 0 && !c.mu.session.WantsSlice()
 }
 
-// mustYieldLocked reports whether a connection's turn would wait for a client: for another one's push, which may need that
-// turn, or for its own to read. A paused command keeps its turn, and so does an open transaction while it is in memory.
-// Otherwise any number of them could fill the memory.
+// mustYieldLocked reports whether a connection's turn would wait for a client: for another one's push, which may need
+// that turn, or for its own to read. A paused command keeps its turn, and so does an open transaction while it is in
+// memory. Otherwise any number of them could fill the memory.
 func (c *Conn) mustYieldLocked(f facts, m move) bool {
 	if c.mu.requestCharge.bytes == 0 {
 		return false

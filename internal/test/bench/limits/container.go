@@ -177,7 +177,7 @@ func (b *container) runCommand(ctx context.Context, words ...string) error {
 	return err
 }
 
-// sampleKeys returns the number of keys, the length of the list, and the stamps of the first, middle and last of n keys.
+// sampleKeys returns the number of keys, the list's length, and the stamps of the first, middle and last of n keys.
 func (b *container) sampleKeys(ctx context.Context, n int) (sample []string, err error) {
 	client := load.PatientClient(b.Clients, 0)
 	defer client.Close()

@@ -8,6 +8,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // Kind is the type of a message.
@@ -52,8 +53,9 @@ type Broker struct {
 	// the Broker.
 	Post func(to step.ConnID, m *Message) bool
 
-	// subscribers maps each channel or pattern to its subscribers, for each kind of subscription.
-	subscribers [numSubscriptionKinds]map[string]map[step.ConnID]struct{}
+	// subscribers maps each channel or pattern to its sorted subscribers, for each kind of subscription.
+	subscribers [numSubscriptionKinds]map[string][]step.ConnID
+	peaks       [numSubscriptionKinds]kv.MapPeak // of subscribers
 	clients     map[step.ConnID]*client
 	monitors    int
 	bytes       int // memory accounted to subscriptions
@@ -67,6 +69,7 @@ type Broker struct {
 // client is the broker's state for one connection.
 type client struct {
 	subscriptions [numSubscriptionKinds]map[string]struct{}
+	peaks         [numSubscriptionKinds]kv.MapPeak // of subscriptions
 	monitoring    bool
 	tracker       *Tracker // nil if tracking is off
 	reading       bool     // see SetReading
@@ -76,7 +79,7 @@ type client struct {
 func New(limit int, post func(to step.ConnID, m *Message) bool) *Broker {
 	b := &Broker{Post: post, clients: map[step.ConnID]*client{}, maxMemory: math.MaxInt}
 	for k := range b.subscribers {
-		b.subscribers[k] = map[string]map[step.ConnID]struct{}{}
+		b.subscribers[k] = map[string][]step.ConnID{}
 	}
 	b.tracking.keys, b.tracking.limit = map[string][]step.ConnID{}, limit
 	b.tracking.maxBytes, b.tracking.broadcast = MaxTrackedBytes, map[step.ConnID]*Tracker{}
@@ -116,14 +119,11 @@ const (
 	entryOverhead        = 64
 )
 
-// A subscription takes subscriptionCopies times the bytes accounted to it, with the replies that list it. A channel or
-// pattern with subscribers takes channelBytes more.
-const subscriptionCopies, channelBytes = 3, 128
+// A subscription takes subscriptionCopies times the bytes accounted to it, with the replies that list it.
+const subscriptionCopies = 2
 
 // SubscriptionMemory estimates the memory of all subscriptions, in bytes.
-func (b *Broker) SubscriptionMemory() int {
-	return subscriptionCopies*b.bytes + channelBytes*(b.NumActive(Channel)+b.NumActive(Pattern)+b.NumActive(Shard))
-}
+func (b *Broker) SubscriptionMemory() int { return subscriptionCopies * b.bytes }
 
 // LimitSubscriptionMemory sets the SubscriptionMemory beyond which Subscribe fails.
 func (b *Broker) LimitSubscriptionMemory(bytes int) { b.maxMemory = bytes }
@@ -143,10 +143,9 @@ func (b *Broker) Subscribe(id step.ConnID, k Kind, name string) bool {
 	if c.subscriptions[k] == nil {
 		c.subscriptions[k] = map[string]struct{}{}
 	}
-	if b.subscribers[k][name] == nil {
-		b.subscribers[k][name] = map[step.ConnID]struct{}{}
-	}
-	c.subscriptions[k][name], b.subscribers[k][name][id] = struct{}{}, struct{}{}
+	c.subscriptions[k][name] = struct{}{}
+	at, _ := slices.BinarySearch(b.subscribers[k][name], id)
+	b.subscribers[k][name] = slices.Insert(b.subscribers[k][name], at, id)
 	return true
 }
 
@@ -160,11 +159,14 @@ func (b *Broker) Unsubscribe(id step.ConnID, k Kind, name string) {
 		return
 	}
 	b.bytes -= len(name) + entryOverhead
-	delete(c.subscriptions[k], name)
+	kv.DeleteEntry(&c.subscriptions[k], &c.peaks[k], name)
 	subscribers := b.subscribers[k][name]
-	if delete(subscribers, id); len(subscribers) == 0 {
-		delete(b.subscribers[k], name)
+	if len(subscribers) == 1 {
+		kv.DeleteEntry(&b.subscribers[k], &b.peaks[k], name)
+		return
 	}
+	at, _ := slices.BinarySearch(subscribers, id)
+	b.subscribers[k][name] = slices.Delete(subscribers, at, at+1)
 }
 
 // NumSubscriptions returns the number of a client's subscriptions of kind k.
@@ -204,7 +206,7 @@ func (b *Broker) Publish(k Kind, name, text []byte) (sent int) {
 		return 0
 	}
 	m := Message{Kind: k}
-	post := func(m *Message, to map[step.ConnID]struct{}) {
+	post := func(m *Message, to []step.ConnID) {
 		if len(to) == 0 {
 			return
 		}
@@ -212,7 +214,7 @@ func (b *Broker) Publish(k Kind, name, text []byte) (sent int) {
 			text = append([]byte{}, text...)
 		}
 		m.Name, m.Text = string(name), text
-		for id := range to {
+		for _, id := range to {
 			b.Post(id, m)
 			sent++
 		}

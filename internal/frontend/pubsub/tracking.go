@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // Tracker holds the options of a client that uses client-side caching (CLIENT TRACKING).
@@ -30,10 +31,11 @@ func (t *Tracker) matchPrefix(key string) (prefix string, ok bool) {
 // that name, in any database.
 type trackingTable struct {
 	keys      map[string][]step.ConnID
-	limit     int // maximum number of keys; 0 for no limit
-	readers   int // total over all keys
-	bytes     int // memory accounted to the keys and their readers
-	maxBytes  int // limits bytes, and those of the timers
+	limit     int        // maximum number of keys; 0 for no limit
+	readers   int        // total over all keys
+	peak      kv.MapPeak // of keys
+	bytes     int        // memory accounted to the keys and their readers
+	maxBytes  int        // limits bytes, and those of the timers
 	trackers  int
 	broadcast map[step.ConnID]*Tracker // the trackers with Prefixes
 }
@@ -181,7 +183,7 @@ func (b *Broker) removeReaders(key string, writer step.ConnID) {
 func (t *trackingTable) removeKey(key string) []step.ConnID {
 	readers, known := t.keys[key]
 	if known {
-		delete(t.keys, key)
+		kv.DeleteEntry(&t.keys, &t.peak, key)
 		t.bytes -= trackedSize(key, readers)
 		t.readers -= len(readers)
 	}

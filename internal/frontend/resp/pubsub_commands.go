@@ -1,6 +1,8 @@
 package resp
 
 import (
+	"slices"
+
 	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/frontend/pubsub"
@@ -45,25 +47,34 @@ func (h *pubsubHandler) subscribe(c *call) {
 }
 
 func (h *pubsubHandler) unsubscribe(c *call) {
-	k, b, names := subscriptionKind(c.cmd), c.buffer(), c.argv[1:]
+	k, b, names := subscriptionKind(c.cmd), c.buffer(), toStrings(c.argv[1:])
 	if len(names) == 0 {
-		h.host.WithBroker(func(broker *pubsub.Broker) {
-			for _, name := range broker.SubscriptionNames(c.client.id, k) {
-				names = append(names, []byte(name))
-			}
-		})
+		h.host.WithBroker(func(broker *pubsub.Broker) { names = broker.SubscriptionNames(c.client.id, k) })
 	}
+	b = c.growForNames(b, names, len("*3\r\n$12\r\npunsubscribe\r\n$1000\r\n\r\n:100000\r\n"))
 	for _, name := range names {
 		h.host.WithBroker(func(broker *pubsub.Broker) {
-			broker.Unsubscribe(c.client.id, k, string(name))
+			broker.Unsubscribe(c.client.id, k, name)
 			c.client.countSubscriptions(broker)
 		})
-		b = appendConfirmation(b, c, k, name)
+		b = appendConfirmation(b, c, k, []byte(name))
 	}
+	c.client.limits.Heap.MakeRoom(2 * len(b)) // the connection's copy can take the place of the subscriptions
 	if len(names) == 0 {
 		b = appendConfirmation(b, c, k, nil)
 	}
 	c.push(b)
+}
+
+// growForNames allocates a reply that lists the names, with that many more bytes each, so that it is not copied as it
+// grows.
+func (c *call) growForNames(b []byte, names []string, frameBytes int) []byte {
+	size := 0
+	for _, name := range names {
+		size += len(name) + frameBytes
+	}
+	c.client.limits.Heap.MakeRoom(2 * size) // the connection copies it
+	return slices.Grow(b, size)
 }
 
 // countSubscriptions copies the client's subscription counts from the broker.
@@ -133,7 +144,7 @@ func (h *pubsubHandler) channels(c *call) {
 	}
 	var list []string
 	h.host.WithBroker(func(b *pubsub.Broker) { list = b.Channels(subscriptionKind(c.cmd), pattern) })
-	b := appendArray(c.buffer(), len(list))
+	b := c.growForNames(appendArray(c.buffer(), len(list)), list, len("$1000\r\n\r\n"))
 	for _, name := range list {
 		b = appendBulkString(b, name)
 	}

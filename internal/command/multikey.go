@@ -119,7 +119,7 @@ func (a *Args) parseOtherDB(text []byte) string {
 	case n < 0 || n >= 1<<16:
 		return ErrDB
 	}
-	a.OtherDB = int(n) + 1
+	a.OtherDB = uint32(n) + 1
 	return ""
 }
 

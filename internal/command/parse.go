@@ -17,7 +17,7 @@ const maxTTL = math.MaxInt64 - 1<<41
 // of databases. As in Redis, an out-of-range database takes precedence over errors in later arguments.
 func (c *Command) ParseArgs(argv [][]byte, a *Args, databases int) string {
 	text := c.parseArgs(argv, a)
-	if a.OtherDB > databases {
+	if int(a.OtherDB) > databases {
 		return ErrDB
 	}
 	return text

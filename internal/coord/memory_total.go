@@ -20,7 +20,8 @@ import (
 // While the indexer runs, all that it may use is taken from the total. Its present use would be too little, because
 // a query can raise that faster than the budgets are returned.
 //
-// In one container, transactions also borrow the memory that the keys leave free. The loan raises no other budget.
+// In one container, transactions also borrow the memory that the keys and the clients' tables leave free. The loan
+// raises no other budget.
 
 // recordCacheBytes returns the memory of the record cache and its filters, which never shrink.
 func recordCacheBytes(cfg *step.Config) int64 { return cfg.HotBytes + cfg.HotBytes/2 }
@@ -76,8 +77,9 @@ func (c *Core) shareMemory() {
 	w.Memory.Share(free)
 	w.ShareDeliveryBudget(free)
 	w.Medium.Share(free / rounds.MediumCopies)
-	w.TxnLoan = max(0, min(cfg.MaxTxnLoan, e.SpareBytes-e.IndexerBytes))
-	txnBudget, txnRoom := w.TxnBudget(), countTxnRoom(cfg, e.IndexerBytes-e.SpareBytes)
+	lendable := max(0, e.SpareBytes-e.ClientTableBytes) - e.IndexerBytes
+	w.TxnLoan = max(0, min(cfg.MaxTxnLoan, lendable))
+	txnBudget, txnRoom := w.TxnBudget(), countTxnRoom(cfg, -lendable)
 	w.TxnCeded = txnBudget - step.ShareOf(txnBudget, 0, txnRoom)
 	w.TxnWithheld = txnBudget - step.ShareOf(txnBudget, 0, txnRoom-table)
 	w.TxnSpare = max(0, txnRoom-max(table, cfg.TableBudget/step.GuaranteedShare)-txnBudget)

@@ -122,3 +122,38 @@ func TestEndedTransactionKeepsNoMemory(t *testing.T) {
 		}
 	}
 }
+
+// A budget that an operator has chosen for release 0.6.1 must admit the same keys, if the router has the memory.
+func TestExplicitBudgetAdmitsLongKeys(t *testing.T) {
+	for _, length := range []int{10, 400, 2000} {
+		q := newQueueRig(t)
+		cfg := &q.core.base.Config
+		cfg.TotalBytes, cfg.TxnBytes = 1<<30, int64(txnParts*(1800+4*length))
+		var reply step.Reply
+		q.onReply = func(r step.Reply) { reply = r }
+		q.deliver(txnShape{prefix: "mset", part: strings.Repeat("k", length) + "# v"}.buildInput(q))
+		for range 100 {
+			q.settle()
+			q.wait(10)
+		}
+		if reply.Code != command.OK || reply.Conn == 0 {
+			t.Errorf("keys of %d bytes get %+v", length, reply)
+		}
+	}
+}
+
+func TestBlockingCommandReadsFewKeysAtOnce(t *testing.T) {
+	q := newQueueRig(t)
+	q.core.base.Config.TxnBytes = 1 << 20
+	var keys strings.Builder
+	for i := range txnParts {
+		fmt.Fprint(&keys, " queue:", i)
+	}
+	most := 0
+	q.onStep = func() { most = max(most, q.core.work.Ops.Live) }
+	q.deliver(q.input("a blpop" + keys.String() + " 0"))
+	q.settle()
+	if blocked := q.core.work.Waiters.Blocked; blocked != 1 || most == 0 || most > txnParts/2 {
+		t.Errorf("%d clients are blocked, after up to %d reads at once", blocked, most)
+	}
+}

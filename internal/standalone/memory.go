@@ -38,8 +38,8 @@ func (m memoryPlan) keyBytes(taken int64) int64 {
 }
 
 // lendBytes returns the memory that transactions may borrow while keys leave unused bytes of keyBytes. The rest is for
-// the reserve of small transactions, and for the keys that a large one creates.
-func lendBytes(unused int64) int64 { return max(0, unused/5*4) }
+// the keys that they create.
+func lendBytes(unused int64) int64 { return max(0, unused/10*9) }
 
 // usualKeyBytes returns the memory that keys get whatever else needs it.
 func (m memoryPlan) usualKeyBytes() int64 { return max(int64(m/4), minServerMemory/2) }

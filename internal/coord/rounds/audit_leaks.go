@@ -30,6 +30,7 @@ func (c *Work) AuditLeaks() error {
 		{"blocked clients", c.Waiters.Blocked},
 		{"keys of waiters", c.Waiters.keys},
 		{"deadlines of waiters", len(c.Waiters.deadlines)},
+		{"probes of wait lists", int(c.Waiters.probes)},
 		{"wait lists", len(c.Waiters.lists)},
 		{"lists of stream readers", len(c.Waiters.readers.lists)},
 		{"receivers of jobs", len(c.Deliveries.receivers)},

@@ -61,7 +61,7 @@ func (c *Rounds) discardRun(o *Op, ran int) {
 	for q, n := o.Pending.First, ran; n > 0; q, n = q.Next, n-1 {
 		q.Wrote, q.Notifications, q.Reply = false, q.Notifications[:0], command.Reply{}
 	}
-	o.Phase, o.maxCommands = PhasePages, ran
+	o.Phase, o.maxCommands = PhasePages, int32(ran)
 	o.Gen++
 }
 

@@ -38,7 +38,7 @@ func (c *Rounds) awaitRunMemory(o *Op, bytes int) {
 	o.pages.release()
 	if small := c.Work.Memory.Limit / memory.SmallClaimShare / collectionCopies; o.maxCommands > 1 && int64(bytes) > small {
 		fitting := int64(o.maxCommands) * small / int64(bytes)
-		o.maxCommands = max(1, int(fitting*3/4)) // their sizes differ
+		o.maxCommands = max(1, int32(fitting*3/4)) // their sizes differ
 		c.Work.countShortened()
 		c.Work.Pages.Later(func() { c.useRecord(o) })
 		return

@@ -11,7 +11,8 @@ type Pool[T any] struct {
 	peak   int             // highest Live since the last Trim
 }
 
-const chunkSize = 64 // slots
+// chunkSize is the number of slots in a chunk. That many operations fill six pages of the Go heap.
+const chunkSize = 67
 
 // Get returns the object at an index. It is zero if the slot is new, or Trim has dropped its object.
 func (p *Pool[T]) Get(id int32) *T {

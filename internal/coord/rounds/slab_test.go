@@ -1,6 +1,10 @@
 package rounds
 
-import "testing"
+import (
+	"reflect"
+	"strconv"
+	"testing"
+)
 
 func countObjects(s *Slab) (n int) {
 	s.Each(func(*Op) { n++ })
@@ -51,5 +55,14 @@ func TestLateResponseMatchesNoOperationAfterTrim(t *testing.T) {
 		if o.Gen <= sent[o.ID] {
 			t.Fatalf("operation %d has generation %d again", o.ID, o.Gen)
 		}
+	}
+}
+
+// The heap rounds a chunk up to whole pages, and lockBytes allows for no such waste.
+func TestOperationsFillTheirChunk(t *testing.T) {
+	const pageBytes = 8 << 10
+	op := int(reflect.TypeFor[Op]().Size())
+	if fitting := 6 * pageBytes / op; fitting != chunkSize && strconv.IntSize == 64 {
+		t.Errorf("an operation has %d bytes: set chunkSize to %d, and check lockBytes", op, fitting)
 	}
 }

@@ -61,6 +61,7 @@ type readerPlace struct {
 // streamReaders holds the lists of all keys.
 type streamReaders struct {
 	lists      map[keyID]*readerList
+	peak       kv.MapPeak    // of lists
 	changed    []*readerList // lists whose readers may need an attempt
 	nextExpiry int64         // no list's key expires earlier; 0 if none expires
 	nextClaim  int64         // no list has an earlier claimAt; 0 if none has one
@@ -111,7 +112,7 @@ func (s *streamReaders) leave(w *Waiter) {
 			delete(l.groups, g.read)
 		}
 		if l.places.Remove(p.element); l.places.Len() == 0 {
-			delete(s.lists, l.key)
+			kv.DeleteEntry(&s.lists, &s.peak, l.key)
 		}
 	}
 	w.reads = nil

@@ -23,9 +23,9 @@ import (
 const (
 	// lockBytes is the memory of a locked key without its name and value: a LockedKey, its record and an Op. After
 	// the commit, a hint and its journal rows take the place of the record.
-	lockBytes = 1024
+	lockBytes = 992
 	// statementBytes and argumentBytes are the memory of a statement, and of each use of a key in one.
-	statementBytes, argumentBytes = 160, 80
+	statementBytes, argumentBytes = 152, 72
 	// keyCopies, writeCopies and replyCopies are how often a locked name, a write and a reply are in memory.
 	// A write is in its record and in the journal's batch.
 	keyCopies, writeCopies, replyCopies = 2, 2, 2
@@ -49,6 +49,9 @@ type txnMemory struct {
 	run    int64 // written values, notifications, finished replies and the objects of a script
 	reply  int64 // of the latest command
 
+	spare int64 // what its statements leave of Work.TxnSpare
+	names int64 // the part of run that uses spare first: the name in one row of each write
+
 	dropped int64 // values that its commands need, and that did not fit
 	large   bool  // it uses a large value or page, or builds a large reply: see reply_memory.go
 
@@ -62,7 +65,9 @@ type txnMemory struct {
 	request grantRequest
 }
 
-func (m *txnMemory) used() int64 { return m.locks + m.values + m.run + m.reply }
+func (m *txnMemory) used() int64 {
+	return m.locks + m.values + m.run + m.reply - min(m.names, m.spare)
+}
 
 // estimateStatements returns the memory of a transaction's statements without their values.
 func estimateStatements(statements []step.Statement) (bytes int64) {
@@ -75,13 +80,25 @@ func estimateStatements(statements []step.Statement) (bytes int64) {
 	return bytes
 }
 
-// measureWrite returns the bytes of a key's write. Its name is in both rows of its hint.
+// rowsPerWrite is the number of rows of a hint. Each has the key's name.
+const rowsPerWrite = 2
+
+// measureWrite returns the bytes of a key's write.
 func (c *Txns) measureWrite(h *LockedKey) int64 {
 	value := max(len(h.Record.Value), len(h.Record.Buf))
 	if h.Record.Tree() != 0 { // the transactions of a group share a burst
 		value = min(value, c.Config.Trees.MaxRecordBytes)
 	}
-	return int64(value + 2*len(h.Key) + rows.EntrySize)
+	return int64(value + rowsPerWrite*len(h.Key) + rows.EntrySize)
+}
+
+// setWrite records the result of measureWrite.
+func (m *txnMemory) setWrite(h *LockedKey, bytes int64) {
+	if h.written == 0 {
+		m.names += writeCopies * int64(len(h.Key))
+	}
+	m.run += writeCopies * (bytes - h.written)
+	h.written = bytes
 }
 
 func (m *txnMemory) addKey(h *LockedKey) { m.locks += lockBytes + keyCopies*int64(len(h.Key)) }

@@ -75,7 +75,7 @@ func (t *Txn) discardRun(n int) {
 		*h.Record = command.Record{}
 	}
 	t.FlushedDBs, t.Notifications, t.source.id, t.memory.run, t.memory.reply = nil, nil, nil, 0, 0
-	t.memory.written = 0
+	t.memory.written, t.memory.names = 0, 0
 }
 
 // beginRecord initializes a key's record from the result of its read, as of an expiry time.
@@ -191,7 +191,7 @@ func (c *Txns) runCommand(t *Txn, p *Statement) command.Reply {
 			c.RecordEdit(h.Record)
 			t.Env.Cost, h.Record.Copied = t.Env.Cost+int64(h.Record.Copied/bytesPerWork), 0
 			c.countWritten(t, n-h.written)
-			t.memory.run, h.written = t.memory.run+writeCopies*(n-h.written), n
+			t.memory.setWrite(h, n)
 		}
 	}
 	work := t.Env.Cost + max(0, t.memory.run-before)/writeCopies/bytesPerWork

@@ -294,7 +294,7 @@ func (c *Rounds) serveList(l *waitList) (stalled bool) {
 			return true
 		case p == nil:
 			return false
-		case !c.Work.hasRoomForAttempt():
+		case !c.Work.hasRoomForAttempt(), l.unknown && !c.Work.hasRoomForProbe():
 			return true
 		case !p.waiter.moves() || l.elements == 0 && l.moving == 0:
 			c.probe(l, p.waiter.blocked)
@@ -313,6 +313,15 @@ func (c *Work) hasRoomForAttempt() bool {
 	return c.Requests.Load() < c.Config.MaxOperations && !c.Waiters.paused
 }
 
+// minProbes may always be in progress. More need budgetPerProbe bytes of Config.TxnBytes each.
+const minProbes, budgetPerProbe = 2048, 8 << 10
+
+// hasRoomForProbe reports whether another unknown key may be read. A probe takes several times the memory of a wait
+// list, and all lists need one when a server connects.
+func (c *Work) hasRoomForProbe() bool {
+	return c.Waiters.probes < max(minProbes, c.Config.TxnBytes/budgetPerProbe)
+}
+
 // probe queues a request that makes a round read l's key. Its N is the arrival of the latest waiter. If
 // urgent, it directly follows a write in progress, unless an attempt does: the attempts of younger waiters
 // would then pass that one.
@@ -323,18 +332,30 @@ func (c *Rounds) probe(l *waitList, urgent bool) {
 		return // the end of the operation changes the list again
 	}
 	r := c.Work.NewRequest(&step.Input{Op: step.OpCommand, Cmd: command.Probe, DB: l.key.db, Key: key, Args: command.Args{N: int64(c.Work.Waiters.arrivals)}}, FromMaintenance)
-	r.Args.Flags, l.probing = 0, true
+	r.Args.Flags = 0
+	c.Work.Waiters.beginProbe(l)
 	r.Done = func(_ *command.Reply, k fault.Kind) {
-		if l.probing = false; k != fault.OK {
+		if k != fault.OK {
 			l.backOff(k, c.Time.MonoMillis)
 		}
-		c.Work.Waiters.markChanged(l)
+		c.Work.Waiters.endProbe(l)
 	}
 	if urgent && o != nil && o.writes() && l.moving == 0 && (o.Pending.Empty() || o.Pending.First.Waiter == nil) {
 		o.Pending.prepend(Queue{First: r, Last: r})
 	} else {
 		c.Enqueue(r)
 	}
+}
+
+func (s *Waiters) beginProbe(l *waitList) {
+	l.probing = true
+	s.probes++
+}
+
+func (s *Waiters) endProbe(l *waitList) {
+	l.probing = false
+	s.probes--
+	s.markChanged(l)
 }
 
 // startMove starts a waiter's transaction.

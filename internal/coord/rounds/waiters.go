@@ -30,9 +30,11 @@ import (
 type Waiters struct {
 	byConn    map[step.ConnID]*Waiter
 	lists     map[keyID]*waitList
+	peak      kv.MapPeak              // of lists
 	deadlines step.TimerHeap[*Waiter] // the admitted waiters
 	arrivals  uint64                  // waiters so far
 	keys      int                     // sum over all waiters
+	probes    int64                   // in progress
 
 	fresh   []*Waiter   // admitted waiters that have not been blocked yet, and some that have ended
 	changed []*waitList // lists that may need a probe or a transaction
@@ -183,7 +185,7 @@ func (s *Waiters) leaveLists(w *Waiter) {
 	s.readers.leave(w)
 	for _, p := range w.places {
 		if p.list.count(w, -1); p.list.waiters == 0 {
-			delete(s.lists, p.list.key)
+			kv.DeleteEntry(&s.lists, &s.peak, p.list.key)
 		}
 	}
 }

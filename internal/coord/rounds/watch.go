@@ -11,7 +11,8 @@ import (
 type Watches struct {
 	clients map[step.ConnID]*watcher
 	keys    map[kv.Hash][]*watched
-	added   uint64 // calls of Add
+	peak    kv.MapPeak // of keys
+	added   uint64     // keys that Add has added
 }
 
 // watcher is a client that watches keys.
@@ -58,9 +59,14 @@ func (w *Watches) openWatcher(conn step.ConnID) *watcher {
 	return by
 }
 
-// Add starts watching a key, whose current record is r.
+// Add starts watching a key, whose current record is r, unless the client watches it already.
 func (w *Watches) Add(conn step.ConnID, db kv.DB, hash kv.Hash, key []byte, r *command.Record) {
 	by := w.openWatcher(conn)
+	for _, k := range w.keys[hash] {
+		if k.by == by && k.db == db && k.key == string(key) {
+			return
+		}
+	}
 	k := &watched{by: by, db: db, hash: hash, key: string(key), live: r.Live, read: r.Found.Version, expiry: r.WatchedUntil()}
 	w.added++
 	k.number = w.added
@@ -151,7 +157,7 @@ func (w *Watches) Drop(conn step.ConnID) {
 			}
 		}
 		if w.keys[k.hash] = rest; len(rest) == 0 {
-			delete(w.keys, k.hash)
+			kv.DeleteEntry(&w.keys, &w.peak, k.hash)
 		}
 	}
 }

@@ -27,8 +27,8 @@ const (
 	// The fractions of the total: for tracked keys and again for their timers, for compiled scripts, for idle buffers,
 	// and the least that subscriptions and state leave to one command.
 	trackingShare, scriptShare, bufferShare, workShare = 4, 2, 8, 4
-	// Listings of keys have this fraction of the room for a command, together. Each one has at least the second.
-	listingShare, minListingShare = 3, 128
+	// Listings of keys together leave this fraction of the room for a command. Each one has at least the second.
+	unlistedShare, minListingShare = 3, 128
 	// evictionShare is the fraction of its budget by which tracking shrinks at a time. Each eviction sends a message.
 	evictionShare = 8
 )
@@ -62,9 +62,13 @@ func (m *memoryShare) countRoom() (work, growth int64) {
 
 // ClientBytes returns the value for step.Effects.ClientBytes.
 func (s *Server) ClientBytes() int64 {
+	return s.ClientTableBytes() + s.requests.used() + s.commands.used.Load() + s.replies.used.Load() - s.replies.lent.Load()
+}
+
+// ClientTableBytes returns the value for step.Effects.ClientTableBytes.
+func (s *Server) ClientTableBytes() int64 {
 	m := &s.memory
-	tables := connectionBytes*m.connections.Load() + m.state.Load() + m.subscriptions.Load() + m.caches.Load()
-	return tables + s.requests.used() + s.commands.used.Load() + s.replies.used.Load() - s.replies.lent.Load()
+	return connectionBytes*m.connections.Load() + m.state.Load() + m.subscriptions.Load() + m.caches.Load()
 }
 
 // ShareMemory takes step.Effects.TotalBytes and FreeBytes, and fits the budgets for requests and commands to them. The
@@ -111,7 +115,7 @@ func (c *Conn) setRoomLocked() {
 	othersExcess := max(0, -replies.unused(replies.used.Load()-c.mu.replyCharge))
 	c.mu.session.SetRoom(resp.Room{
 		Work: int(work), State: int(exemptStateBytes + c.mu.stateCharge + growth),
-		Listing:     int(max(work/listingShare-othersExcess, work/minListingShare, 1)),
+		Listing:     int(max(work-work/unlistedShare-othersExcess, work/minListingShare, 1)),
 		Transaction: int(c.server.memory.transaction.Load()),
 	})
 }

@@ -88,7 +88,7 @@ func TestListingsShareRoom(t *testing.T) {
 	k, key := dial(t, s), strings.Repeat("x", total/16)
 	k.expect("SET "+key+" v", "+OK")
 	k.expect("KEYS *", "*1", fmt.Sprint("$", len(key)), key)
-	s.replies.used.Add(s.replies.limit + total/listingShare)
+	s.replies.used.Add(s.replies.limit + total - total/unlistedShare)
 	k.send("KEYS *\r\n")
 	if reply := k.line(); !strings.Contains(reply, "memory limit") {
 		t.Errorf("KEYS gets %q", reply)

@@ -39,7 +39,8 @@ const cacheEntryBytes = 128
 
 func (k *cacheEntry) size() int { return len(k.source) + cacheEntryBytes }
 
-func (s *Script) size() int { return s.program.Size() + 2*cacheEntryBytes }
+// Size returns the memory of the compiled script with its entry in a cache, in bytes.
+func (s *Script) Size() int { return s.program.Size() + 2*cacheEntryBytes }
 
 // NewCache returns an empty cache with a limit such as CacheBytes.
 func NewCache(limit int) *Cache {
@@ -91,7 +92,7 @@ func (c *Cache) Add(s *Script) {
 		return
 	}
 	k.source, k.compiled = s.source, c.compiled.PushFront(s)
-	c.compiledSize += s.size()
+	c.compiledSize += s.Size()
 	c.evict()
 }
 
@@ -117,7 +118,7 @@ func (c *Cache) Load(s *Script) {
 
 func (c *Cache) evictOldest() {
 	s := c.compiled.Remove(c.compiled.Back()).(*Script)
-	c.compiledSize -= s.size()
+	c.compiledSize -= s.Size()
 	if k := c.entries[s.SHA]; k.pinned {
 		k.compiled = nil
 	} else {

@@ -176,7 +176,7 @@ func (h *clusterHandler) getKeysInSlot(c *call) {
 		c.fail("ERR Invalid slot or number of keys")
 	default:
 		l := newListing(listKeys, c.client)
-		l.selects = func(e *wire.Entry) bool { return l.n < count && hashslot.Of(e.Key) == int(slot) }
+		l.selects = func(e *wire.Entry) bool { return int64(l.keys.count) < count && hashslot.Of(e.Key) == int(slot) }
 		c.startMultiRound(l)
 	}
 }

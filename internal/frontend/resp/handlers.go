@@ -59,7 +59,7 @@ func (h *handlers) init(host Host, c *call, messages *messageWriter, checks chec
 	h.slowLog = slowLogHandler{host: host}
 	h.sync = syncHandler{host: host}
 	h.tracking = trackingHandler{host: host, client: client, tx: tx}
-	h.transaction = transactionHandler{handlers: h, stats: c.stats, auth: &h.auth, keys: &h.keys, scripts: &h.scripts, runner: runner}
+	h.transaction = transactionHandler{handlers: h, client: c.client, stats: c.stats, auth: &h.auth, keys: &h.keys, scripts: &h.scripts, runner: runner}
 }
 
 // runFunc executes a command.

@@ -38,13 +38,14 @@ func (b *inputBuffer) replace(data []byte) {
 // relative to start, or 0.
 //
 // The buffer doubles, but only to just beyond the end of that argument. So memory grows with the bytes
-// received, not with the length that the client announced.
+// received, not with the length that the client announced. It grows by at least a quarter, or a command with many
+// arguments would be copied for each of them.
 func (b *inputBuffer) append(data []byte, argumentEnd int) {
 	b.compact()
 	if need := len(b.buf) + len(data); need > cap(b.buf) {
 		capacity := need + min(need, max(maxDoubledBytes, need/4))
 		if end := b.start + addTrailingRoom(argumentEnd); argumentEnd > 0 && end >= need {
-			capacity = wire.ChooseCapacity(need, end, 2)
+			capacity = max(wire.ChooseCapacity(need, end, 2), len(b.buf)+len(b.buf)/4)
 		}
 		b.heap.MakeRoom(capacity)
 		bigger := make([]byte, len(b.buf), max(need, capacity))

@@ -34,9 +34,9 @@ type keyListing struct {
 	hides    bool                   // see clientState.hidesIndexes
 	state    listingState
 	span     command.KeyRange // of the current or next request
-	n        int64
-	body     []byte  // the keys, encoded as bulk strings
-	expiries []int64 // of those keys
+	n        int64            // for listCount
+	keys     listedKeys
+	output   *replyQueue // see shareKeysWith
 	fault    fault.Kind
 	errText  string // an error reply that does not come from the core
 
@@ -46,12 +46,15 @@ type keyListing struct {
 }
 
 func newListing(kind listingKind, client *clientState) *keyListing {
-	return &keyListing{kind: kind, maxReply: client.countListingBytes(), hides: client.hidesIndexes(), span: wholeDatabase}
+	return &keyListing{kind: kind, maxReply: client.countListingBytes(1), hides: client.hidesIndexes(), span: wholeDatabase}
 }
 
 var wholeDatabase = command.KeyRange{Width: kv.Partitions, Keys: keysPerRange}
 
-func (l *keyListing) bufferedBytes() int { return len(l.body) + 8*len(l.expiries) }
+func (l *keyListing) bufferedBytes() int { return l.keys.bytes + 8*l.keys.count }
+
+// shareKeysWith announces that render will append to the output of q.
+func (l *keyListing) shareKeysWith(q *replyQueue) { l.output = q }
 
 func (l *keyListing) runnable() bool { return l.state == listingReady && !l.mustFail() }
 
@@ -61,7 +64,7 @@ func (l *keyListing) mustFail() bool { return l.errText != "" || l.fault != faul
 func (l *keyListing) sendRequests(w *requestWriter) {
 	if l.runnable() {
 		l.state, l.span.Pattern = listingWaits, l.match
-		l.maxReply = w.client.countListingBytes() // other listings may have grown
+		l.maxReply = w.client.countListingBytes(1) // other listings may have grown
 		w.listRange(&l.span)
 	}
 }
@@ -124,12 +127,10 @@ func (l *keyListing) addPage(page []byte) {
 			}
 		}
 		if hit {
-			l.n++
-			l.body = appendBulk(l.body, e.Key)
-			l.expiries = append(l.expiries, e.Head.Expiry)
+			l.keys.add(e.Key, e.Head.Expiry)
 		}
-		if len(l.body) > l.maxReply {
-			l.errText, l.body = errReplyTooLong+": use SCAN", nil
+		if l.keys.bytes > l.maxReply {
+			l.errText, l.keys = errReplyTooLong+": use SCAN", listedKeys{}
 		}
 	}
 }
@@ -143,6 +144,5 @@ func (l *keyListing) render(b []byte, _ bool) []byte {
 	case l.kind == listCount:
 		return appendInt(b, l.n)
 	}
-	b = appendArray(b, int(l.n))
-	return append(b, l.body...)
+	return l.keys.appendReply(b, l.output)
 }

@@ -1,9 +1,6 @@
 package resp
 
 import (
-	"bytes"
-
-	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
@@ -96,7 +93,7 @@ func (s *keySnapshot) mergeChanges(r *step.Reply, entries []byte) {
 		return
 	}
 	if r.Code == step.ReplyFlushed {
-		s.body, s.expiries = nil, nil
+		s.keys = listedKeys{}
 	}
 	changed := map[string]bool{}
 	var live []byte
@@ -120,24 +117,8 @@ func (s *keySnapshot) hasPassed(position kv.Hash) bool {
 
 // removeOutdated removes the keys that have changed, or have expired by now.
 func (s *keySnapshot) removeOutdated(changed map[string]bool, now int64) {
-	rest, expiries := s.body, s.expiries
-	s.body, s.expiries = s.body[:0], s.expiries[:0]
-	for _, expiry := range expiries {
-		key, size := parseBulk(rest)
+	s.keys.retain(func(key []byte, expiry int64) bool {
 		head := kv.Head{Kind: kv.Live, Expiry: expiry}
-		if head.LiveAt(now) && !changed[string(key)] {
-			s.body = append(s.body, rest[:size]...)
-			s.expiries = append(s.expiries, expiry)
-		}
-		rest = rest[size:]
-	}
-	s.n = int64(len(s.expiries))
-}
-
-// parseBulk is the inverse of appendBulk. It returns the first string of b, and the size of its encoding.
-func parseBulk(b []byte) (value []byte, size int) {
-	start := bytes.IndexByte(b, '\n') + 1
-	length, _ := spec.ParseInt(b[1 : start-2])
-	end := start + int(length)
-	return b[start:end], end + 2
+		return head.LiveAt(now) && !changed[string(key)]
+	})
 }

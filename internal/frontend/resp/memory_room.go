@@ -29,7 +29,7 @@ func (s *Session) SetRoom(r Room) { s.client.room = r }
 func (r Room) countWorkBytes() int { return cmp.Or(r.Work, math.MaxInt) }
 
 // countCompilerBytes returns the memory in which a script or library must compile. The rest is for garbage.
-func (r Room) countCompilerBytes() int { return min(script.MaxCompilerBytes, r.countWorkBytes()/3*2) }
+func (r Room) countCompilerBytes() int { return min(script.MaxCompilerBytes, r.countWorkBytes()/8*7) }
 
 // countReplyBytes returns the length of the longest reply that the session may build. It is copied as it grows, and
 // when it is sent.
@@ -64,9 +64,9 @@ func (c *clientState) countStringBytes() int {
 	return min(c.limits.MaxString, FitString(cmp.Or(c.room.Transaction, math.MaxInt)))
 }
 
-// countListingBytes returns the length of the longest listing of keys.
-func (c *clientState) countListingBytes() int {
-	return min(c.limits.MaxReply, cmp.Or(c.room.Listing, math.MaxInt))
+// countListingBytes returns the length of the longest listing of keys that is in memory that often.
+func (c *clientState) countListingBytes(copies int) int {
+	return min(c.limits.MaxReply, cmp.Or(c.room.Listing, math.MaxInt)/copies)
 }
 
 const (
@@ -93,11 +93,13 @@ type stateBytes struct {
 	watches  int // the core drops them at EXEC or at the next first WATCH, and not at UNWATCH
 	blocking int
 	prefixes int
+
+	rewatched map[kv.Hash]bool // the keys of all but the first WATCH; the core keeps each key once
 }
 
 const (
-	// The memory of an entry, beside its name. A blocking command also reads each of its keys.
-	watchedKeyBytes, awaitedKeyBytes, prefixBytes = 512, 2560, 16
+	// The memory of an entry, beside its name.
+	watchedKeyBytes, awaitedKeyBytes, prefixBytes = 512, 768, 16
 	// stateCopies is how often such a name, or that of a client, is in memory.
 	stateCopies = 4
 )
@@ -132,11 +134,27 @@ func (c *call) keep(field *int, bytes int) bool {
 
 // keepWatches is keep for a WATCH. The first one replaces the keys of the earlier ones.
 func (c *call) keepWatches(isFurther bool) bool {
-	watches, growth := &c.client.kept.watches, c.estimateState(watchedKeyBytes)
+	kept := &c.client.kept
 	if !isFurther {
-		growth -= *watches
+		kept.rewatched = nil
+		return c.keep(&kept.watches, c.estimateState(watchedKeyBytes)-kept.watches)
 	}
-	return c.keep(watches, growth)
+	growth := 0
+	for _, key := range c.argv[1:] {
+		if !kept.rewatched[kv.HashKey(c.client.DB, key)] {
+			growth += watchedKeyBytes + stateCopies*len(key)
+		}
+	}
+	if !c.keep(&kept.watches, growth) {
+		return false
+	}
+	if kept.rewatched == nil {
+		kept.rewatched = map[kv.Hash]bool{}
+	}
+	for _, key := range c.argv[1:] {
+		kept.rewatched[kv.HashKey(c.client.DB, key)] = true
+	}
+	return true
 }
 
 // setName sets one of the client's names, and returns an error reply or "".

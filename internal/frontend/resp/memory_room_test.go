@@ -115,3 +115,77 @@ func TestTrimBuffers(t *testing.T) {
 	r.s.TrimBuffers(30_000)
 	require.Equal(t, cap(r.s.input.buf)+cap(r.s.replies.out), 0)
 }
+
+// No budget counts what a session keeps between its commands.
+func TestIdleSessionKeepsNoValue(t *testing.T) {
+	const length = 3 << 20
+	for _, name := range []string{"SET", "RPUSH"} {
+		r := newRig(nil)
+		r.call("MULTI")
+		r.sendInPieces(name, "k", strings.Repeat("x", length))
+		require.Equal(t, r.call("EXEC")[:2], "*1")
+		require.Equal(t, len(r.s.dispatcher.handlers.keys.args.Value), 0)
+	}
+}
+
+// Each transaction is shorter than the room, but would need more once it is built.
+func TestTransactionCountsWhatExecBuilds(t *testing.T) {
+	const room = 1 << 20
+	value := strings.Repeat("x", room/16)
+	code := "local a = 0 " + strings.Repeat("a=a+1 ", 2500)
+	for name, c := range map[string]struct {
+		words func(i int) []string
+		fits  bool
+	}{
+		"shared values": {func(int) []string { return []string{"SET", "k", value} }, true},
+		"one script":    {func(int) []string { return []string{"EVAL", code, "0"} }, true},
+		"pushes":        {func(int) []string { return []string{"RPUSH", "l", value} }, false},
+		"pairs":         {func(int) []string { return []string{"MSET", "k", value, "other", ""} }, false},
+		"scripts":       {func(i int) []string { return []string{"EVAL", fmt.Sprint(code, "return ", i), "0"} }, false},
+	} {
+		r := newRig(nil)
+		r.s.SetRoom(Room{Transaction: room})
+		replies := r.call("MULTI") + r.call("SET", "first", "1")
+		for i := range 12 {
+			replies += r.call(c.words(i)...)
+		}
+		replies += r.call("EXEC")
+		isRefused, hasRun := strings.Contains(replies, "--transaction-budget"), r.call("GET", "first") != "$-1\r\n"
+		if isRefused == c.fits || hasRun != c.fits {
+			t.Errorf("%s: %.400q", name, replies)
+		}
+	}
+}
+
+// Each growth copies the buffer, and may wait for a garbage collection.
+func TestInputBufferGrowsSeldom(t *testing.T) {
+	for _, length := range []int{1000, 30_000, 200_000} {
+		r, growths := newRig(nil), 0
+		r.s.input.heap = func(int) { growths++ }
+		for piece := range slices.Chunk(encodeCommand(repeatWord(strings.Repeat("x", length), 20e6/length, "RPUSH", "l")...), 16<<10) {
+			r.feed(piece)
+		}
+		if growths > 40 {
+			t.Errorf("with arguments of %d bytes, the buffer grows %d times", length, growths)
+		}
+	}
+}
+
+func TestValuesOfExecLeaveRoomForOtherReplies(t *testing.T) {
+	r, value := newRig(nil), strings.Repeat("x", 100_000)
+	r.s.SetRoom(Room{Work: len(value)})
+	r.call("SET", "k", value)
+	r.call("MULTI")
+	r.call("GET", "k")
+	r.call("ECHO", value[:1000])
+	require.Equal(t, strings.HasSuffix(r.call("EXEC"), "$1000\r\n"+value[:1000]+"\r\n"), true)
+}
+
+// A client that polls a key may never send UNWATCH.
+func TestRepeatedWatchNeedsNoRoom(t *testing.T) {
+	r := newRig(nil)
+	r.s.SetRoom(Room{State: 5000})
+	for range 100 {
+		require.Equal(t, r.call("WATCH", "a", "b"), okReply)
+	}
+}

@@ -16,6 +16,7 @@ import (
 // transactionHandler implements MULTI, EXEC, DISCARD and UNWATCH, and queues the commands in between.
 type transactionHandler struct {
 	handlers *handlers // of the queued commands
+	client   *clientState
 	stats    *statsRecorder
 	auth     *authenticator
 	keys     *keyHandler
@@ -48,7 +49,9 @@ type transaction struct {
 	queue      commandQueue // until EXEC builds the commands
 	memory     int          // estimated bytes of the built commands
 	isAdmitted bool         // the session's owner has that memory
+	copies     int          // further bytes: see countCopiedBytes
 
+	refusal  string // why EXEC could not build the commands
 	commands []queuedCommand
 	bound    []step.Statement // of the commands on keys, by their position; EXEC reuses it for the atomic step
 	writes   bool             // some command may write; see queuedCommand.writes. Only build reads the flags of scripts.
@@ -61,6 +64,12 @@ func (t *transaction) reset() { *t = transaction{} }
 // needsAdmission reports whether EXEC must wait for Session.Admit.
 func (t *transaction) needsAdmission() bool {
 	return !t.isAdmitted && (t.memory > smallTransaction || t.queue.taken > 0)
+}
+
+// exceeds reports whether the built commands and that many bytes of compiled scripts do not fit into the room.
+func (t *transaction) exceeds(client *clientState, scriptBytes int) bool {
+	room := client.room.Transaction
+	return room > 0 && !client.limits.admitsAnySize() && t.memory+t.copies+scriptBytes > room
 }
 
 // findPause returns the kind of pause among the checks that delays EXEC, or 0.
@@ -87,6 +96,8 @@ func (t *transaction) validate(rules *command.Rules, cmd *commandSpec) string {
 	case rules.OverMaxMemory && cmd.inMulti != immediate: // the queue itself needs memory
 		return fault.MaxMemory
 	case !cmd.exec:
+	case t.refusal != "":
+		return t.refusal
 	case rules.OneSlot && slices.ContainsFunc(t.commands, func(it queuedCommand) bool { return !rules.ClaimSlots(it.cmd.Row, it.argv) }):
 		return errCrossSlot
 	case rules.Replica && slices.ContainsFunc(t.commands, func(it queuedCommand) bool { return it.cmd.Is(spec.Write) }):
@@ -128,6 +139,15 @@ func (c *call) estimateMemory() int {
 		}
 	}
 	return max(n+queuedCommandBytes, len(c.input))
+}
+
+// countCopiedBytes returns the bytes of a queued command that are copied before the core can count them. A command on a
+// collection packs its arguments, and the core separates the values of several keys.
+func (c *call) countCopiedBytes() int {
+	if k := c.cmd.keyCommand; k != nil && (k.OnCollection() || c.cmd.LastKey(len(c.argv)) != c.cmd.First) {
+		return c.size
+	}
+	return 0
 }
 
 // writes reports whether the command may change a key or publish a message.
@@ -175,10 +195,11 @@ func (h *transactionHandler) add(c *call) string {
 		return transactionLimitText(c.client.countTransactionBytes())
 	}
 	m.memory += c.estimateMemory()
+	m.copies += c.countCopiedBytes()
 	switch limit := c.client.countTransactionBytes(); {
 	case m.swaps || c.cmd.inMulti == swapsDBs && (m.watching || m.queue.commands > 0):
 		return "ERR swapdb must be the only command of its transaction, without WATCH"
-	case m.memory > limit:
+	case m.memory > limit || m.exceeds(c.client, 0):
 		return transactionLimitText(limit)
 	}
 	m.swaps = c.cmd.inMulti == swapsDBs
@@ -195,11 +216,16 @@ func (h *transactionHandler) build(client *clientState) {
 	}
 	m.commands, m.writes = step.Grow(m.commands, m.queue.commands), false
 	m.bound = append(m.bound, make([]step.Statement, m.queue.commands)...)
+	compiled := h.scripts.compiledBytes
 	for cmd, argv := range m.queue.parse(client.limits.Renamed) {
 		i := len(m.commands)
 		m.commands = append(m.commands, queuedCommand{cmd: cmd, argv: argv})
 		db = h.bind(client, i, db)
 		m.writes = m.writes || m.commands[i].writes()
+		if scripts := h.scripts.compiledBytes - compiled; scripts > 0 && m.exceeds(client, scripts) {
+			m.refusal = transactionLimitText(client.countTransactionBytes())
+			break
+		}
 	}
 	m.queue = commandQueue{}
 }
@@ -252,7 +278,7 @@ func (h *transactionHandler) exec(c *call) {
 	in.Shared = true // the queued commands have their own copies of the values
 	c.countKeys(parts)
 	if m.watching {
-		c.client.kept.watches = 0
+		c.client.kept.watches, c.client.kept.rewatched = 0, nil
 	}
 	if c.takesTurn {
 		in.Op = step.OpTurn
@@ -364,6 +390,9 @@ func (h *transactionHandler) unwatch(c *call) {
 	c.ok()
 }
 
+// maxShortReply is the longest reply that renderExec adds to a reply that is too long already, in bytes.
+const maxShortReply = 256
+
 // renderExec appends the reply of EXEC. It merges the core's results with the replies of the queued
 // commands that the session runs itself.
 func (h *transactionHandler) renderExec(b []byte, res response) []byte {
@@ -388,6 +417,7 @@ func (h *transactionHandler) renderExec(b []byte, res response) []byte {
 	b = appendArray(b, len(items))
 	tracking := &h.handlers.tracking
 	ranClientCommand := false
+	room := h.client.room.countReplyBytes() // for the replies that the core has not counted
 	for i := range items {
 		from := len(b)
 		switch {
@@ -407,6 +437,10 @@ func (h *transactionHandler) renderExec(b []byte, res response) []byte {
 			b = appendReply(b, &one, sl.resp3)
 		default:
 			b = h.runner.runQueued(b, items[i].cmd, items[i].argv)
+			if len(b)-from > max(room, maxShortReply) {
+				b = appendError(b[:from], errReplyTooLong)
+			}
+			room -= len(b) - from
 			ranClientCommand = ranClientCommand || items[i].cmd.keepsCaching
 		}
 		h.stats.countReply(items[i].cmd, b[from:], sl.start)

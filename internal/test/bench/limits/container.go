@@ -99,10 +99,10 @@ func (b *container) runStream(ctx context.Context, stream func(*conn, int), most
 // tryRequest sends a request of the amount n, and checks that a refusal has changed nothing. If the row needs keys,
 // at least that many exist.
 func (b *container) tryRequest(ctx context.Context, r Row, n, keys int) error {
-	if !r.needsKeys {
+	if r.fill == nil {
 		keys = 0
 	}
-	if err := b.resetKeys(ctx, keys); err != nil {
+	if err := b.resetKeys(ctx, r, keys); err != nil {
 		return err
 	}
 	before, err := b.sampleKeys(ctx, n)
@@ -134,14 +134,14 @@ func (b *container) tryRequest(ctx context.Context, r Row, n, keys int) error {
 }
 
 // resetKeys undoes the last request. An empty container then gets that many keys.
-func (b *container) resetKeys(ctx context.Context, keys int) error {
+func (b *container) resetKeys(ctx context.Context, r Row, keys int) error {
 	if b.keys > 0 {
 		return b.restoreFill(ctx)
 	}
 	if err := b.runCommand(ctx, "FLUSHALL"); err != nil {
 		return err
 	}
-	return b.runStream(ctx, streamKeys, keys).err
+	return b.runStream(ctx, r.fill, keys).err
 }
 
 // restoreFill writes the changed keys again, and waits for room for a new key, which deleted keys free with a delay.

@@ -13,9 +13,11 @@ type Row struct {
 	title       string
 	least, most int
 	inMB        bool // the amounts are megabytes, and end at the memory limit
-	needsKeys   bool // an empty container first gets the keys
 	notAtomic   bool // a part of a refused request may have run
+	onlyEmpty   bool // its keys do not fit into a full container
 
+	// fill, unless it is nil, is the stream that first gives an empty container the keys for a request.
+	fill func(c *conn, first int)
 	// send writes one request of the amount n, whose values begin with stamp. It returns how many keys that changes.
 	send func(c *conn, n int, stamp string) (changed int)
 	// stream writes the commands of one batch, which begins with the number first.
@@ -28,17 +30,29 @@ const (
 	listKey   = "list"
 	mb        = 1_000_000
 	pageBytes = 10_000
+	jobBytes  = 1000
+	// missingKeys is the number from which no key is ever written.
+	missingKeys = 1e9
 )
 
 // Rows are in the order of their runs. Tracked keys and scripts stay in memory, so they come last.
 var Rows = []Row{
-	{Name: "del", title: "Keys in a `DEL`", least: 1000, most: 1e6, needsKeys: true, send: sendDel},
-	{Name: "mget", title: "Keys in an `MGET`", least: 1000, most: 1e6, needsKeys: true, send: sendMget},
+	{Name: "del", title: "Keys in a `DEL`", least: 1000, most: 1e6, fill: streamKeys, send: sendDel},
+	{Name: "mget", title: "Keys in an `MGET`", least: 1000, most: 1e6, fill: streamKeys, send: sendMget},
 	{Name: "mset", title: "Keys in an `MSET`", least: 1000, most: 1e6, send: sendMset},
 	{Name: "multi", title: "Keys in a `MULTI`", least: 1000, most: 1e6, send: sendSets},
 	{Name: "multi-one-key", title: "Commands in a `MULTI` on one key", least: 1000, most: 1e6, send: sendPushes},
 	{Name: "multi-bytes", title: "Bytes that a `MULTI` writes", least: 1, most: 512, inMB: true, send: sendPages},
+	{Name: "multi-jobs", title: "Bytes that a `MULTI` pushes", least: 1, most: 512, inMB: true, send: sendQueuedJobs},
 	{Name: "value", title: "One value", least: 1, most: 512, inMB: true, send: sendValue},
+	{Name: "members", title: "Members in an `SADD`", least: 1000, most: 1e6, send: sendMembers},
+	{Name: "push-bytes", title: "Bytes in an `RPUSH`", least: 1, most: 512, inMB: true, send: sendJobs},
+	{Name: "long-keys", title: "Keys of 1 kB in an `MSET`", least: 1000, most: 250_000, onlyEmpty: true, send: sendLongPairs},
+	{Name: "listing", title: "Keys of 200 bytes that `KEYS` returns", least: 20_000, most: 200_000, onlyEmpty: true, fill: streamListedKeys, send: sendListing},
+	{Name: "watch", title: "Keys in a `WATCH`", least: 1000, most: 1e6, send: sendWatch},
+	{Name: "blocking", title: "Keys in a `BLPOP`", least: 1000, most: 1e6, send: sendBlockingPop},
+	{Name: "subscriptions", title: "Subscriptions", least: 30_000, most: 1e6, send: sendSubscriptions},
+	{Name: "script-lines", title: "Lines of a script", least: 1000, most: 100_000, send: sendLongScript},
 	{Name: "pipeline", title: "Commands in a plain pipeline", least: 30_000, most: 2e6, notAtomic: true, send: sendGets},
 	{Name: "tracking", title: "Keys read with client tracking", most: 1_200_000, stream: streamTrackedReads},
 	{Name: "scripts", title: "Unique scripts", most: 100_000, stream: streamScripts},
@@ -46,7 +60,7 @@ var Rows = []Row{
 }
 
 // keysRow also fills a container.
-var keysRow = Row{Name: "keys", title: "Small keys that fit", most: math.MaxInt, stream: streamKeys}
+var keysRow = Row{Name: "keys", title: "Small keys that fit", most: math.MaxInt, onlyEmpty: true, stream: streamKeys}
 
 // noise is a megabyte that does not compress.
 var noise = func() string {
@@ -120,6 +134,74 @@ func sendValue(c *conn, n int, stamp string) int {
 	return 1
 }
 
+func sendMembers(c *conn, n int, _ string) int {
+	c.begin(n, "SADD", listKey)
+	for i := range n {
+		c.writeKey(i)
+	}
+	c.begin(0, "DEL", listKey)
+	return 0
+}
+
+func sendJobs(c *conn, n int, _ string) int {
+	jobs := n * mb / jobBytes
+	c.begin(jobs, "RPUSH", listKey)
+	for range jobs {
+		c.writeArgument(noise[:jobBytes])
+	}
+	return 1
+}
+
+func sendQueuedJobs(c *conn, n int, _ string) int {
+	return sendPushes(c, n*mb/pageBytes, noise[:pageBytes])
+}
+
+func sendLongPairs(c *conn, n int, stamp string) int {
+	c.begin(2*n, "MSET")
+	for i := range n {
+		c.writeArgument(fmt.Sprintf("%01000d", i))
+		c.writeArgument(stamp)
+	}
+	return n
+}
+
+func sendListing(c *conn, _ int, _ string) int {
+	c.begin(0, "KEYS", "*")
+	return 0
+}
+
+func sendWatch(c *conn, n int, _ string) int {
+	sendKeys(c, "WATCH", 0, n)
+	return 0
+}
+
+func sendBlockingPop(c *conn, n int, _ string) int {
+	c.begin(n+1, "BLPOP")
+	for i := range n {
+		c.writeKey(missingKeys + i)
+	}
+	c.writeArgument("0.1")
+	return 0
+}
+
+func sendSubscriptions(c *conn, n int, _ string) int {
+	for i := range n {
+		sendKeys(c, "SUBSCRIBE", i, 1)
+	}
+	c.begin(0, "UNSUBSCRIBE") // which builds all its replies before the first arrives
+	return 0
+}
+
+func sendLongScript(c *conn, n int, _ string) int {
+	var source strings.Builder
+	for i := range n {
+		fmt.Fprintf(&source, "redis.call('SET', 'key:%d', ARGV[1])\n", i)
+	}
+	c.begin(0, "SCRIPT", "LOAD", source.String())
+	c.begin(0, "SCRIPT", "FLUSH")
+	return 0
+}
+
 func sendGets(c *conn, n int, stamp string) int {
 	key := formatKey(0)
 	c.begin(0, "SET", key, stamp+stamp)
@@ -151,5 +233,11 @@ func streamKeys(c *conn, first int) {
 	const keysPerCommand = 100
 	for i := 0; i < batchSize; i += keysPerCommand {
 		sendPairs(c, first+i, keysPerCommand, "x")
+	}
+}
+
+func streamListedKeys(c *conn, first int) {
+	for i := range batchSize {
+		c.begin(0, "SET", fmt.Sprintf("%0200d", first+i), "x")
 	}
 }

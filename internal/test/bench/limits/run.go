@@ -60,7 +60,7 @@ func (r *runner) measureStates(ctx context.Context, config testbed.StandaloneCon
 	work := slices.DeleteFunc(slices.Clone(r.Rows), func(row Row) bool { return row.Name == keysRow.Name })
 	measureWork := func(b *container, state string) error {
 		for _, row := range work {
-			if slices.Contains(r.States, state) && ctx.Err() == nil {
+			if slices.Contains(r.States, state) && row.appliesTo(state) && ctx.Err() == nil {
 				r.record(ctx, b, state, row, func() limit { return b.measureRow(ctx, row) })
 			}
 		}
@@ -112,7 +112,7 @@ func (r *runner) printTable(w io.Writer, state string) {
 	}
 	fmt.Fprintf(w, "\n|---|%s\n", strings.Repeat("--:|", len(r.Containers)))
 	for _, row := range r.Rows {
-		if state == Full && row.Name == keysRow.Name {
+		if !row.appliesTo(state) {
 			continue
 		}
 		fmt.Fprintf(w, "| %s |", row.title)
@@ -136,6 +136,8 @@ func nameContainer(c testbed.StandaloneConfig) string {
 	}
 	return name
 }
+
+func (r Row) appliesTo(state string) bool { return state == Empty || !r.onlyEmpty }
 
 func (r Row) formatAmount(n int) string {
 	text := strconv.Itoa(n)

@@ -194,8 +194,14 @@ func (fr *feedReader) checkFinalPoint() {
 		switch {
 		case waited > convergeMillis:
 			fr.failf("ARCHIVE", "", "no current restore point %d s after healing", convergeMillis/1000)
-		case !rt.Up() || rt != fr.router || rt.Vitals().Suspects || rt.Idle() != nil || fr.archive.NextBase != nil:
-			quiet = stored
+		case !rt.Up() || rt != fr.router || rt.Vitals().Suspects || fr.archive.NextBase != nil:
+			quiet = 0
+		case rt.Idle() != nil:
+			// A router rechecks its damaged collections for as long as they exist, maybe more often than it cuts.
+			// It then has to be idle only before the cuts and at the comparison.
+			if rt.Vitals().Damaged == 0 {
+				quiet = 0
+			}
 		case quiet == 0:
 			quiet = stored
 		case stored > quiet+1: // the first of them may have been made earlier

@@ -8,11 +8,15 @@ import (
 // measureOccupancy returns the figures from which the router decides whether a cache must evict keys.
 func (s *Store) measureOccupancy() wire.Occupancy {
 	s.quota.PollDisk()
-	if !s.log.pool.deletion.busy { // segments that are being deleted are neither spare nor free
-		reserved := reservedSegments * s.log.segmentSize(0)
-		reclaimable := s.maintenance.trimmableBytes() + hostfs.Borrowed(s.diskID).Load()
-		s.diskRoom = s.quota.ComputeDiskRoom(s.log.used + reclaimable + max(0, s.log.pool.spareBytes()-reserved))
+	reserved := reservedSegments * s.log.segmentSize(0)
+	reclaimable := s.maintenance.trimmableBytes() + hostfs.Borrowed(s.diskID).Load()
+	room := s.quota.ComputeDiskRoom(s.log.used + reclaimable + max(0, s.log.pool.spareBytes()-reserved))
+	// Segments that are being deleted are neither spare nor free, so the room does not fall meanwhile. It must still
+	// rise with the free space, because the router subtracts the other servers' part of that.
+	if s.log.pool.deletion.busy {
+		room = max(room, s.diskRoom)
 	}
+	s.diskRoom = room
 	// The router takes the difference between the disk's size and the room for other programs' files.
 	usable := max(s.quota.DiskSize()-s.maintenance.checkpointer.fileBytes(), s.quota.DiskReserve())
 	return wire.Occupancy{

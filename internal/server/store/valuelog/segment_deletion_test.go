@@ -86,6 +86,34 @@ func TestOnlyTheReserveWaitsForDeletion(t *testing.T) {
 	expectFiles(t, pool, 10)
 }
 
+// reportedDisk has the free space that a test sets.
+type reportedDisk struct {
+	vfs.FS
+	free uint64
+}
+
+func (d *reportedDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	return vfs.DiskUsage{AvailBytes: d.free, TotalBytes: 64 << 20}, nil
+}
+
+func TestRoomOnlyRisesDuringDeletion(t *testing.T) {
+	const change = 1 << 20
+	disk := &reportedDisk{FS: vfs.NewMem(), free: 32 << 20}
+	s, err := Open("volume", Options{FS: disk, Synchronous: true})
+	require.NoError(t, err)
+	defer s.Close()
+	before := s.measureOccupancy().DiskRoom
+
+	s.log.pool.startDelete(nil)
+	disk.free += change
+	require.Equal(t, s.measureOccupancy().DiskRoom, before+change)
+	disk.free -= change
+	require.Equal(t, s.measureOccupancy().DiskRoom, before+change)
+
+	s.log.pool.deletion.finish(true)
+	require.Equal(t, s.measureOccupancy().DiskRoom, before)
+}
+
 // Segments that await deletion do not accumulate while the log needs new files of another size.
 func TestNewSegmentsEarnDeletions(t *testing.T) {
 	pool := newSurplusPool(t)

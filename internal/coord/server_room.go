@@ -20,7 +20,7 @@ import (
 //  3. Writes wait at the gate (database_gate.go) if they would outrun 1 and 2, for at most maxRoomWaitMillis. Keys
 //     are evicted ahead of a write that exceeds the rest of a disk.
 //  4. For a disk, no more is evicted than clients add (peers/disk_floor.go). If other files leave no room for
-//     the rest, writes do not wait, and the server refuses them.
+//     the rest, writes wait only until that shortage has proved to last. Then the server refuses them.
 const (
 	memoryShare = 0.85 // a server warns at 0.9
 
@@ -64,8 +64,9 @@ type roomPlan struct {
 	forDisk    bool             // the excess is on the disk of fullest
 	collectFor uint64           // records of the largest server to which rule 2 applies; 0 if there is none
 	growth     floorGrowth
-	exhausted  bool // a server has reached its margin
-	hasJournal bool // a server's disk also has the journal
+	awaited    uint64 // bitmap of the servers to which rule 3 applies
+	exhausted  bool   // a server has reached its margin
+	hasJournal bool   // a server's disk also has the journal
 
 	pollAt, waitAt peers.Demand // values of Peers.Demand above which servers are polled, and writes wait
 	fullAt         int64        // value of Peers.Demand.Disk at which a disk would be full even without garbage
@@ -150,10 +151,12 @@ func (k *roomKeeper) planServer(s *peers.Server, neededPages float64) {
 		if garbageFillsCheckpoints { // writes wait for the collection of that garbage
 			spare += garbageMemory
 		}
-		if spare <= 0 { // rule 4
+		isCrowdedOut := spare <= 0 && !bounds.MayRecover(k.base.Time.MonoMillis)
+		if isCrowdedOut { // rule 4
 			return
 		}
-		credit.Disk = int64(s.Space.Disk) - s.UncountedBytes() - int64(min(spare/diskMarginDivisor, float64(o.DiskReserve/2)))
+		margin := min(max(0, spare)/diskMarginDivisor, float64(o.DiskReserve/2))
+		credit.Disk = int64(s.Space.Disk) - s.UncountedBytes() - int64(margin)
 		k.planLargeWrite(s, bytes, used)
 	}
 	k.planWaiting(s, credit)
@@ -215,6 +218,7 @@ func (k *roomKeeper) planWaiting(s *peers.Server, credit peers.Demand) {
 	if k.isBypassed(s) {
 		return
 	}
+	p.awaited |= 1 << s.Number
 	if credit.Memory <= 0 || credit.Disk <= 0 || s.Room != wire.CapacityAvailable {
 		p.exhausted = true
 		return
@@ -264,7 +268,22 @@ func (k *roomKeeper) hasDemand() bool {
 
 // isShort reports whether a server has reached its margin, or may have since its latest heartbeat.
 func (k *roomKeeper) isShort() bool {
-	return k.plan.enabled && (k.plan.exhausted || k.peers.Demand.Exceeds(k.plan.waitAt) || k.lacksRoomForWrite())
+	if !k.plan.enabled {
+		return false
+	}
+	return k.plan.exhausted || k.peers.Demand.Exceeds(k.plan.waitAt) || k.lacksRoomForWrite() || k.awaitsFullServer()
+}
+
+// awaitsFullServer reports whether a server to which rule 3 applies refuses new records. The plan shows that only at
+// the end of the step, and a write may arrive in the same step as the server's report.
+func (k *roomKeeper) awaitsFullServer() bool {
+	for i := range k.peers.Servers {
+		isAwaited := k.plan.awaited&(1<<i) != 0
+		if isAwaited && k.peers.Servers[i].Room != wire.CapacityAvailable {
+			return true
+		}
+	}
+	return false
 }
 
 // lacksRoomForWrite reports whether the write that is first at the gate may not fit on a disk.

@@ -25,6 +25,9 @@ const (
 	maxRecordShare = 1.0 / 64
 	// checkpointFiles is how many checkpoints a server keeps. Each takes at most about the memory of its keys.
 	checkpointFiles = 2
+	// settleMillis is how long the store's own files may look like other files: a segment that is being created or
+	// deleted, another server's garbage, or the journal's growth since its latest measurement.
+	settleMillis = 500
 )
 
 // DiskBounds is how much live data a cache keeps on a server's disk, in bytes.
@@ -37,6 +40,7 @@ type DiskBounds struct {
 	floorCost  float64 // the result of estimateDiskCost when floor was set
 	size       float64 // live data, as of the latest complete counts
 	partitions int     // that those counts cover
+	settledAt  int64   // settleMillis after Room fell to Target, in monotonic milliseconds
 }
 
 // JournalFiles is what the journal takes of a disk. On a server's disk, those files are the store's own: they hold the
@@ -55,6 +59,11 @@ func (f *JournalFiles) AreOn(diskID uint64) bool { return diskID != 0 && diskID 
 // IsAtFloor reports whether the floor keeps Target above DiskShare of the room.
 func (b *DiskBounds) IsAtFloor() bool { return b.Target > DiskShare*b.Room }
 
+// MayRecover reports whether the room became short so recently that the store's own files may be the cause.
+func (b *DiskBounds) MayRecover(now int64) bool { return now < b.settledAt }
+
+func (b *DiskBounds) hasSpareRoom() bool { return b.Room > b.Target }
+
 // updateDiskBounds processes a server's latest heartbeat, unless its counts omit some partitions. It also runs
 // while the store is not a cache, which it may become at any time.
 func (c *Peers) updateDiskBounds(s *Server) {
@@ -62,6 +71,7 @@ func (c *Peers) updateDiskBounds(s *Server) {
 	if o.DiskReserve == 0 || s.Counted != c.Members.Held(s.Number) {
 		return
 	}
+	hadSpareRoom := b.hasSpareRoom()
 	live := total(s.Keyspace) // with garbage pages, because a floor that is too high loses no key
 	b.size = float64(live.Bytes + DiskPerRecord*live.Keys)
 	part := c.computeDiskPart(s)
@@ -83,6 +93,9 @@ func (c *Peers) updateDiskBounds(s *Server) {
 	// The last victim may be larger than the excess.
 	oneRecord := min(b.size/float64(max(live.Keys, 1)), maxRecordShare*floor)
 	b.Target = max(DiskShare*b.Room, min(floor+oneRecord, DiskShare*b.OwnRoom))
+	if hadSpareRoom && !b.hasSpareRoom() {
+		b.settledAt = c.Time.MonoMillis + settleMillis
+	}
 }
 
 // estimateDiskCost returns the bytes of log and checkpoints for each byte of live data, which has that many keys.

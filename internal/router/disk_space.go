@@ -17,6 +17,9 @@ const (
 	// A small disk can fill sooner. So it is also measured after 1/checkShare of the journal's capacity was written,
 	// and at least minCheckBytes.
 	checkShare, minCheckBytes = 8, 1 << 20
+	// Those rows reach their files after that check, so another follows. It must precede the moment at which a cache
+	// attributes a shortage to other files: see peers.DiskBounds.MayRecover.
+	recheckDelay = 250 * time.Millisecond
 )
 
 // watchDiskSpace periodically reports the journal's remaining capacity to the core, until the router stops.
@@ -26,8 +29,10 @@ func (r *Router) watchDiskSpace() {
 	for {
 		select {
 		case <-ticker.C:
+			ticker.Reset(diskCheckInterval)
 			r.checkDiskSpace()
 		case <-r.disk.due:
+			ticker.Reset(recheckDelay)
 			r.checkDiskSpace()
 		case <-r.stopping:
 			return

@@ -24,6 +24,8 @@ type Range struct {
 	Filter *Filter
 	// Rows, unless it is nil, replaces the fields above but Kind, From and To. Each row is an Array.
 	Rows func(c *tree.Collection, from, to int) iter.Seq[[][]byte]
+	// Bytes is like Rows for the Kind Bulk, whose ranks are offsets. It may return only the start of the range.
+	Bytes func(c *tree.Collection, from, to int) []byte
 }
 
 // Filter selects items of a Range. Reading continues where it has stopped, so slices that are read in order
@@ -82,6 +84,10 @@ func (r *Record) replyRange(c *tree.Collection, span Range, e *Env) Reply {
 func (s *Range) Read(c *tree.Collection, skip, count int, full func(bytes int) bool) Reply {
 	reply := Reply{Kind: s.Kind}
 	count = min(count, s.To-s.From-skip)
+	if s.Bytes != nil {
+		part := s.Bytes(c, s.From+skip, s.From+skip+count)
+		return Reply{Kind: Bulk, N: int64(len(part)), Bytes: part}
+	}
 	if s.Rows != nil {
 		return readRows(s.Rows(c, s.From+skip, s.From+skip+count), full)
 	}

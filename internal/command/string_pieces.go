@@ -237,3 +237,19 @@ func (r *Record) snapshotString(e *Env) Reply {
 	reply.Stream = &Stream{all, bytes.Clone(r.Value)}
 	return reply
 }
+
+// streamString returns the reply of GET for a paged string of that length, as a Stream.
+func (r *Record) streamString(length int, e *Env) Reply {
+	sliceBytes := e.Trees.Cache.StreamBytes
+	all := Range{Kind: Bulk, To: length, Bytes: func(c *tree.Collection, from, to int) []byte {
+		p, b := pieces{c: c}, make([]byte, min(to-from, sliceBytes))
+		for it := range c.Items(0, max(0, p.countBefore(from+1)-1), p.countBefore(from+len(b))) {
+			start := pieceOffset(it) - from
+			if low, high := max(0, start), min(len(b), start+len(it.Value)); low < high {
+				copy(b[low:high], it.Value[low-start:])
+			}
+		}
+		return b
+	}}
+	return r.lookedUp(Reply{Kind: Bulk, N: int64(length), Stream: &Stream{all, bytes.Clone(r.Value)}})
+}

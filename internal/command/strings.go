@@ -1,9 +1,13 @@
 package command
 
-import "strconv"
+import (
+	"strconv"
+
+	"github.com/distributedstorage/ds/internal/kv"
+)
 
 // String commands: GET, SET, APPEND, INCR and their variants.
-var Get = register(Command{Name: "get", MinArgsForValue: 2, Needs: Value, Run: get})
+var Get = register(Command{Name: "get", MinArgsForValue: 2, Needs: Value, Run: getOrStream})
 
 var Set = register(Command{Name: "set", Event: "set", Differs: "also supports the options IFEQ, IFNE, IFDEQ and IFDNE of Redis 8.4.", MinArgsForValue: 4, Parse: setArgs, Run: set})
 
@@ -68,6 +72,17 @@ func get(r *Record, _ *Args, e *Env) Reply {
 		return r.lookedUp(wrongType)
 	}
 	return r.replyString(e)
+}
+
+// getOrStream implements GET. It streams a string above Env.MaxValue, which thus stays readable however little memory
+// is left for transactions.
+func getOrStream(r *Record, a *Args, e *Env) Reply {
+	if r.Type == kv.TypePagedString && e.MayStream {
+		if length := r.StringLength(e); int64(length) > e.MaxValue {
+			return r.streamString(length, e)
+		}
+	}
+	return get(r, a, e)
 }
 
 // getOrNil implements MGET, to which a collection looks like a missing key.

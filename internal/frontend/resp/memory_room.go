@@ -52,7 +52,7 @@ func (c *clientState) countTransactionBytes() int {
 	return min(c.limits.MaxTransaction, c.room.Transaction/8*7) // the rest is for the core's copy
 }
 
-// FitString returns the length of the longest string that GET can return within a transaction budget, which counts
+// FitString returns the length of the longest string that a command can return within a transaction budget, which counts
 // a reply twice, beside its keys and pages.
 func FitString(budget int) int { return budget/2 - budget/64 }
 

@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"fmt"
 	"math"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -17,7 +18,7 @@ import (
 type replyStream struct {
 	snapshot    uint64
 	kind        command.Kind
-	sent, total int64 // elements or pairs
+	sent, total int64 // elements, pairs, or the bytes of a string
 	requested   bool  // a slice is on its way
 }
 
@@ -63,24 +64,45 @@ func (s *Session) completeSlice(seq uint64, res response) (reserved int) {
 		q.truncated, s.client.quitting = true, true
 		return 0
 	}
-	start := len(q.out)
-	if st.sent == 0 {
-		q.out = appendAggregateHeader(q.out, st.kind, st.total, sl.resp3)
-	}
 	var shared []byte
-	if res.isLong() {
-		q.out, shared = res.splitLong(q.out, appendElements(res.newBuffer(), st.kind, res.body, sl.resp3))
-		q.appendShared(shared, CoreBudget)
+	if st.kind == command.Bulk {
+		q.appendStringSlice(st, res.body)
 	} else {
-		q.out = appendElements(q.out, st.kind, res.body, sl.resp3)
+		shared = q.appendAggregateSlice(st, res)
 	}
 	if st.sent, st.requested = st.sent+res.N, false; st.sent < st.total {
 		return len(shared)
 	}
 	s.requests.window.inFlight -= int(sl.values)
-	s.stats.countReply(sl.cmd, q.out[start:], sl.start)
+	s.stats.countReply(sl.cmd, []byte(okReply), sl.start) // a string's last slice may look like an error
 	q.pop()
 	s.deliverDeferred()
 	q.drainFinished()
 	return len(shared)
+}
+
+// appendAggregateSlice adds the next elements to the output, and returns the part that it has not copied.
+func (q *replyQueue) appendAggregateSlice(st *replyStream, res response) (shared []byte) {
+	resp3 := res.slot.resp3
+	if st.sent == 0 {
+		q.out = appendAggregateHeader(q.out, st.kind, st.total, resp3)
+	}
+	if !res.isLong() {
+		q.out = appendElements(q.out, st.kind, res.body, resp3)
+		return nil
+	}
+	q.out, shared = res.splitLong(q.out, appendElements(res.newBuffer(), st.kind, res.body, resp3))
+	q.appendShared(shared, CoreBudget)
+	return shared
+}
+
+// appendStringSlice adds the next bytes of a string to the output.
+func (q *replyQueue) appendStringSlice(st *replyStream, part []byte) {
+	if st.sent == 0 {
+		q.out = fmt.Appendf(q.out, "$%d\r\n", st.total)
+	}
+	q.out = append(q.out, part...)
+	if st.sent+int64(len(part)) == st.total {
+		q.out = append(q.out, "\r\n"...)
+	}
 }

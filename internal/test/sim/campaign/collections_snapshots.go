@@ -16,7 +16,19 @@ type snapshotRead struct {
 	read, total int64    // members
 	words       []string // of the slices so far
 	inFlight    bool
-	once        bool // it is a streamed reply, which closes by itself
+	once        bool   // it is a streamed reply, which closes by itself
+	text        []byte // of a streamed string
+}
+
+// addSlice records the reply to a read.
+func (s *snapshotRead) addSlice(r *command.Reply) {
+	s.read += r.N
+	if r.Kind != command.Bulk {
+		s.words = oracle.AppendWords(s.words, r)
+		return
+	}
+	s.text = append(s.text, r.Bytes...)
+	s.words = oracle.AppendWords(nil, &command.Reply{Kind: command.Bulk, Bytes: s.text})
 }
 
 // beginSnapshot handles the first reply of a call that has opened a snapshot.
@@ -65,7 +77,8 @@ func (cw *collectionWorkload) handleSlice(c *collectionCall, r *command.Reply) b
 	case r.Kind == command.Error, r.N == 0:
 		cw.failf("NOLOSS", "", "a snapshot ends after %d of %d members: %s %s", s.read, s.total, r.Text, c)
 	default:
-		if s.read, s.words = s.read+r.N, oracle.AppendWords(s.words, r); s.read < s.total {
+		s.addSlice(r)
+		if s.read < s.total {
 			cw.maybeReadSlice(c)
 			return false
 		}

@@ -217,8 +217,7 @@ func (sr *standbyReaders) handleSlice(read *standbyRead, rp *step.Reply, body []
 	case rp.Code == command.Error, rp.N == 0:
 		sr.checkLostPage(read)
 	default:
-		s.read += rp.N
-		s.words = oracle.AppendWords(s.words, &command.Reply{Kind: rp.Code, N: rp.N, Bytes: body})
+		s.addSlice(&command.Reply{Kind: rp.Code, N: rp.N, Bytes: body})
 		if s.read < s.total {
 			return
 		}

@@ -75,9 +75,10 @@ func (d *directory) write(ctx context.Context, name string, body Body, publish f
 		return classify(err)
 	}
 	defer os.Remove(f.Name())
+	hostfs.InheritOwner(d.root, f.Name())
 	_, err = io.CopyN(f, io.NewSectionReader(body, 0, body.Size()), body.Size())
 	target := d.path(name)
-	if err = cmp.Or(err, f.Sync(), f.Close(), makeDir(filepath.Dir(target))); err != nil {
+	if err = cmp.Or(err, f.Sync(), f.Close(), d.makeDir(filepath.Dir(target))); err != nil {
 		return classify(err)
 	}
 	if err = publish(f.Name(), target); errors.Is(err, fs.ErrExist) {
@@ -95,7 +96,7 @@ func (d *directory) prepare() error {
 	if d.prepared.Load() {
 		return nil
 	}
-	if err := makeDir(d.root); err != nil {
+	if err := d.makeDir(d.root); err != nil {
 		return err
 	}
 	d.prepared.Store(true)
@@ -110,17 +111,18 @@ func (d *directory) prepare() error {
 }
 
 // makeDir durably creates a directory and its parents.
-func makeDir(dir string) error {
+func (d *directory) makeDir(dir string) error {
 	parent := filepath.Dir(dir)
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || parent == dir {
 		return err
 	}
-	if err := makeDir(parent); err != nil {
+	if err := d.makeDir(parent); err != nil {
 		return err
 	}
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
+	hostfs.InheritOwner(d.root, dir)
 	return hostfs.SyncDir(hostfs.FS, parent)
 }
 

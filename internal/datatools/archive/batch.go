@@ -6,12 +6,8 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
-const (
-	// batchBytes is the memory at which a batch is written out.
-	batchBytes = 24 << 20
-	// overheadBytes is the memory for a record in a batch, without its key and value.
-	overheadBytes = 200
-)
+// overheadBytes is the memory for a record in a batch, without its key and value.
+const overheadBytes = 200
 
 // batch holds the newest record of each key in memory.
 type batch struct {

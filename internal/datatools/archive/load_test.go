@@ -19,7 +19,10 @@ func useSmallBudget(t *testing.T) {
 	usual := readBudget
 	t.Cleanup(func() { readBudget = usual })
 	readBudget = func() budget {
-		return budget{batchBytes: 256 << 10, indexEntries: 64, pageCacheBytes: 1 << 20, prefetchBytes: maxHeaderBytes}
+		return budget{
+			batchBytes: 256 << 10, indexEntries: 64, pageCacheBytes: 1 << 20, prefetchBytes: maxHeaderBytes,
+			writerBatchBytes: 24 << 20, writerWindowBytes: windowBytes,
+		}
 	}
 }
 

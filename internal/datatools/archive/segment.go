@@ -19,7 +19,7 @@ const (
 	format         = 1
 	prefixBytes    = len(magic) + 2 + 4
 	maxHeaderBytes = 16 << 10 // with the prefix and the checksum
-	windowBytes    = 4 << 20  // of zstd
+	windowBytes    = 4 << 20  // of zstd, at most
 
 	segmentDir, segmentSuffix = "segments/", ".seg"
 	directorySegments         = 1000 // as segmentName groups them

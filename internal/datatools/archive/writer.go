@@ -34,7 +34,7 @@ func newSegmentWriter(s *spool) (*segmentWriter, error) {
 	}
 	w := &segmentWriter{spool: s, sum: sha256.New(), body: body}
 	w.encoder, err = zstd.NewWriter(io.MultiWriter(body, w.sum), zstd.WithEncoderLevel(zstd.SpeedFastest),
-		zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(windowBytes), zstd.WithEncoderCRC(false))
+		zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(readBudget().writerWindowBytes), zstd.WithEncoderCRC(false))
 	w.out = newFileWriter(w.encoder)
 	return w, err
 }
@@ -46,7 +46,8 @@ func (w *segmentWriter) addRecord(r *record) error {
 	if r.stream != nil {
 		return r.write(w.out)
 	}
-	if w.recent.add(r); w.recent.bytes > batchBytes {
+	w.recent.add(r)
+	if w.recent.bytes > readBudget().writerBatchBytes {
 		return w.writeRecent()
 	}
 	return nil

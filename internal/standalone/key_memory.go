@@ -10,18 +10,26 @@ import (
 
 // keyMemory shares the memory for keys among the servers of a process, and lends the unused part to transactions.
 type keyMemory struct {
-	plan   memoryPlan
-	excess int64        // bytes that raised budgets of the router take from it
-	used   atomic.Int64 // bytes of all servers' keys
+	plan     memoryPlan
+	excess   int64        // bytes that raised budgets of the router take from it
+	archiver int64        // bytes that the archiver may use, or 0
+	used     atomic.Int64 // bytes of all servers' keys
 }
 
 func newKeyMemory(s *config.Standalone) *keyMemory {
-	return &keyMemory{plan: memoryPlan(s.Memory), excess: coord.CountExcessBytes(&s.Core)}
+	k := &keyMemory{plan: memoryPlan(s.Memory), excess: coord.CountExcessBytes(&s.Core)}
+	if s.Archive != "" {
+		k.archiver = k.plan.archiverBytes()
+	}
+	return k
 }
+
+// countChildBytes returns the memory that the indexer and the archiver may use.
+func (k *keyMemory) countChildBytes() int64 { return indexerMemory.Load() + k.archiver }
 
 // countSpareBytes implements router.Config.SpareMemory.
 func (k *keyMemory) countSpareBytes() int64 {
-	return lendBytes(k.plan.keyBytes(k.excess) - k.used.Load())
+	return lendBytes(k.plan.keyBytes(k.excess) - k.archiver - k.used.Load())
 }
 
 // newShare returns the quota.Share of one of count servers, whose keys together get at least guaranteed bytes.
@@ -30,10 +38,10 @@ func (k *keyMemory) newShare(guaranteed int64, count int) quota.Share {
 	return func(keyBytes int64) quota.Room {
 		k.used.Add(keyBytes - reported)
 		reported = keyBytes
-		indexer := indexerMemory.Load()
+		children := k.countChildBytes()
 		return quota.Room{
-			Keys:  splitKeyBytes(max(guaranteed, k.plan.keyBytes(k.excess+indexer)), count),
-			Cache: k.plan.cacheRoom(liveHeap.Load(), indexer) / int64(count),
+			Keys:  splitKeyBytes(max(guaranteed, k.plan.keyBytes(k.excess+children)), count),
+			Cache: k.plan.cacheRoom(liveHeap.Load(), children) / int64(count),
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -29,6 +30,24 @@ func TestKeysGetWhatOthersLeave(t *testing.T) {
 		require.Equal(t, share(k.plan.keyBytes(0)).Keys>>20, c.keys)
 		require.Equal(t, k.countSpareBytes(), 0)
 		share(0)
+		require.Equal(t, k.countSpareBytes()>>20, c.loan)
+	}
+}
+
+func TestArchiverTakesFromKeysLoanAndCaches(t *testing.T) {
+	liveHeap.Store(0)
+	for _, c := range []struct{ memory, keys, loan, cache int64 }{ // in MiB
+		{64, 16, 7, 40},
+		{128, 32, 25, 80},
+		{256, 84, 75, 160},
+		{1024, 416, 374, 672},
+	} {
+		var s config.Standalone
+		s.Memory, s.Archive = c.memory<<20, "/archive"
+		k := newKeyMemory(&s)
+		room := k.newShare(k.plan.usualKeyBytes(), 1)(0)
+		require.Equal(t, room.Keys>>20, c.keys)
+		require.Equal(t, room.Cache>>20, c.cache)
 		require.Equal(t, k.countSpareBytes()>>20, c.loan)
 	}
 }

@@ -31,7 +31,7 @@ const (
 )
 
 // keyBytes returns the memory for keys, above which the servers refuse new ones. It leaves room for the router's
-// budgets, the working set, a dump and some garbage. taken is what the indexer and raised budgets need beyond that.
+// budgets, the working set, a dump and some garbage. taken is what child processes and raised budgets need beyond that.
 func (m memoryPlan) keyBytes(taken int64) int64 {
 	const fixedBytes = 28 << 20
 	return max(m.usualKeyBytes(), int64(min(m/2, m/16*9-fixedBytes))-taken)
@@ -40,6 +40,13 @@ func (m memoryPlan) keyBytes(taken int64) int64 {
 // lendBytes returns the memory that transactions may borrow while keys leave unused bytes of keyBytes. The rest is for
 // the keys that they create.
 func lendBytes(unused int64) int64 { return max(0, unused/10*9) }
+
+// archiverBytes returns the memory for the process that writes an archive, or follows it in a standby. That
+// process derives its buffers from the same limit.
+func (m memoryPlan) archiverBytes() int64 { return int64(min(m/8, 96<<20)) }
+
+// feedBytes limits the changes that wait for the archiver in the router. Beyond it, the archiver catches up by a scan.
+func (m memoryPlan) feedBytes() int64 { return int64(m / 8) }
 
 // usualKeyBytes returns the memory that keys get whatever else needs it.
 func (m memoryPlan) usualKeyBytes() int64 { return max(int64(m/4), minServerMemory/2) }
@@ -79,10 +86,12 @@ func (m memoryPlan) cacheBytes(servers int) int64 {
 	return limits.MaxCacheBytes()
 }
 
-// cacheRoom returns the memory that a live heap and the indexer leave to all value caches, which are outside the
+// cacheRoom returns the memory that a live heap and child processes leave to all value caches, which are outside the
 // heap. The heap may double before the next collection reports its size. A quarter of the limit remains for the
 // program's code and for the kernel's socket buffers and dirty pages.
-func (m memoryPlan) cacheRoom(live, indexer int64) int64 { return max(0, int64(m/4*3)-2*live-indexer) }
+func (m memoryPlan) cacheRoom(live, children int64) int64 {
+	return max(0, int64(m/4*3)-2*live-children)
+}
 
 // shrinkCaches makes the router's caches small where maxKeyBytes and a dump would not fit beside them.
 func (m memoryPlan) shrinkCaches(r *router.Router) {
@@ -101,14 +110,14 @@ func (m memoryPlan) heapBytes(live int64) int64 {
 	return min(live+live/16+runtimeBytes+int64(m/32), int64(m-dumpBytes))
 }
 
-// heapLimit returns the Go runtime's memory limit, given its usual value and the bytes that the indexer may use.
+// heapLimit returns the Go runtime's memory limit, given its usual value and the bytes that child processes may use.
 // It rises while keys or requests fill the container: a fixed limit that allows for the most keys would let
-// garbage take the memory of the value caches and of a dump. The indexer takes the memory of those caches first,
+// garbage take the memory of the value caches and of a dump. The children take the memory of those caches first,
 // and then that of garbage, even if the collector must then run all the time.
-func (m memoryPlan) heapLimit(usual, live, indexer int64) int64 {
-	needed := min(m.heapBytes(live), int64(m-codeBytes)-indexer)
+func (m memoryPlan) heapLimit(usual, live, children int64) int64 {
+	needed := min(m.heapBytes(live), int64(m-codeBytes)-children)
 	ample := max(usual, needed+int64(m/16))
-	return max(min(ample, int64(m/4*3)-indexer), needed)
+	return max(min(ample, int64(m/4*3)-children), needed)
 }
 
 // liveHeap is the size of the process's heap after the latest garbage collection, and indexerMemory is what its
@@ -117,7 +126,7 @@ var liveHeap, indexerMemory atomic.Int64
 
 // followLiveHeap updates liveHeap and the Go runtime's memory limit after each garbage collection, until ctx ends.
 // It then calls changed.
-func (m memoryPlan) followLiveHeap(ctx context.Context, changed func()) {
+func (m memoryPlan) followLiveHeap(ctx context.Context, countChildBytes func() int64, changed func()) {
 	usual := debug.SetMemoryLimit(-1)
 	setsLimit := usual != math.MaxInt64 && os.Getenv("GOMEMLIMIT") == ""
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
@@ -132,7 +141,7 @@ func (m memoryPlan) followLiveHeap(ctx context.Context, changed func()) {
 		metrics.Read(live)
 		liveHeap.Store(int64(live[0].Value.Uint64()))
 		if setsLimit {
-			debug.SetMemoryLimit(m.heapLimit(usual, liveHeap.Load(), indexerMemory.Load()))
+			debug.SetMemoryLimit(m.heapLimit(usual, liveHeap.Load(), countChildBytes()))
 		}
 		changed()
 	}

@@ -15,14 +15,14 @@ import (
 func TestKeysGetWhatOthersLeave(t *testing.T) {
 	defer indexerMemory.Store(0)
 	for _, c := range []struct{ memory, excess, indexer, keys, loan int64 }{ // in MiB
-		{64, 0, 0, 16, 12},
-		{128, 0, 0, 44, 35},
-		{256, 0, 0, 116, 92},
-		{256, 16, 0, 100, 80},
-		{256, 0, 16, 100, 92}, // the router subtracts the indexer
-		{256, 144, 64, 64, 51},
-		{1024, 0, 0, 512, 409},
-		{1024, 0, 256, 256, 409},
+		{64, 0, 0, 16, 14},
+		{128, 0, 0, 44, 39},
+		{256, 0, 0, 116, 104},
+		{256, 16, 0, 100, 90},
+		{256, 0, 16, 100, 104}, // the router subtracts the indexer
+		{256, 144, 64, 64, 57},
+		{1024, 0, 0, 512, 460},
+		{1024, 0, 256, 256, 460},
 	} {
 		k := keyMemory{plan: memoryPlan(c.memory << 20), excess: c.excess << 20}
 		indexerMemory.Store(c.indexer << 20)

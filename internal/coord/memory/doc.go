@@ -33,6 +33,7 @@
 //
 // Once the request budget is full, the rest of an arriving command goes to the spool, and so does a large open
 // transaction. When either is complete, it gets a grant or the single overdraft, and so waits for no other client.
+// A command with many keys needs the same for the memory of its statement.
 //
 // The remaining budgets have no queue for memory:
 //

@@ -172,7 +172,7 @@ func (c *Txns) awaitStartingMemory(t *Txn, lead *Op) {
 	switch {
 	case t.memory.used() > t.memory.limit:
 		c.abort(t, fault.OK, c.reportOverBudget())
-	case r.waited || waiting > 2*t.memory.limit: // a key takes a third of lockBytes until it is locked
+	case r.waited || waiting > 2*c.Config.TxnBytes: // a key takes a third of lockBytes until it is locked
 		c.abort(t, fault.NoTxnMemory, "")
 	default:
 		c.Work.Stalls.begin(r)

@@ -91,8 +91,8 @@ func (s *Session) TakeChunks() (chunks [][]byte) {
 // HasTakenChunks reports whether the session needs the results of TakeChunks.
 func (s *Session) HasTakenChunks() bool { return s.dispatcher.handlers.transaction.tx.queue.taken > 0 }
 
-// CountBytesToAdmit returns what TransactionBytes will be after Admit, if the EXEC of a large transaction waits for
-// that call. Otherwise it returns 0.
+// CountBytesToAdmit returns what TransactionBytes will be after Admit, if the EXEC of a large transaction or a command
+// with many keys waits for that call. Otherwise it returns 0.
 func (s *Session) CountBytesToAdmit() int {
 	tx := &s.dispatcher.handlers.transaction.tx
 	if s.dispatcher.wait != waitAdmission || !tx.needsAdmission() || s.client.quitting {
@@ -101,7 +101,7 @@ func (s *Session) CountBytesToAdmit() int {
 	return tx.memory - smallTransaction
 }
 
-// Admit makes a waiting EXEC runnable. taken has all results of TakeChunks since MULTI, in order.
+// Admit makes such a command runnable. taken has all results of TakeChunks since MULTI, in order.
 func (s *Session) Admit(taken [][]byte) {
 	tx := &s.dispatcher.handlers.transaction.tx
 	tx.queue.chunks, tx.queue.taken = append(taken, tx.queue.chunks...), 0

@@ -61,9 +61,26 @@ type transaction struct {
 // reset discards the transaction and its watches.
 func (t *transaction) reset() { *t = transaction{} }
 
-// needsAdmission reports whether EXEC must wait for Session.Admit.
+// needsAdmission reports whether EXEC, or a command with many keys, must wait for Session.Admit.
 func (t *transaction) needsAdmission() bool {
 	return !t.isAdmitted && (t.memory > smallTransaction || t.queue.taken > 0)
+}
+
+// awaitsMemoryForKeys is needsAdmission for a command outside MULTI. Its keys take many times their length even while
+// they wait in the core, so it waits as bytes. A blocking command counts as state instead.
+func (t *transaction) awaitsMemoryForKeys(c *call) bool {
+	if len(c.argv) <= smallTransaction/statementKeyBytes || t.open || c.cmd.keyCommand == nil || c.cmd.waits(c.argv) {
+		return false
+	}
+	t.memory = min(c.estimateKeyMemory(), c.client.countTransactionBytes())
+	return t.needsAdmission()
+}
+
+// endCommand ends the admission of a command outside MULTI.
+func (t *transaction) endCommand() {
+	if !t.open {
+		t.memory, t.isAdmitted = 0, false
+	}
 }
 
 // exceeds reports whether the built commands and that many bytes of compiled scripts do not fit into the room.

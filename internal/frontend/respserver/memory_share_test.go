@@ -100,3 +100,20 @@ func TestSlowLogClipsNames(t *testing.T) {
 	h.AddSlowCommand(resp.SlowCommand{Name: strings.Repeat("x", 1<<20)})
 	require.Equal(t, len(h.SlowLog()[0].Name), maxLoggedName)
 }
+
+// Commands with many keys wait as bytes while another large request has the overdraft.
+func TestManyKeysWaitForTheRequestBudget(t *testing.T) {
+	s, _ := startPort(t, func(c *Config) { c.Settings.RequestBytes = 1 << 20 })
+	other := &openAccount(&s.requests, 1<<20).requestAccount
+	require.Equal(t, s.requests.mayRead(other, nextInput{}), true)
+	heavy, light := dial(t, s), dial(t, s)
+	heavy.send("DEL" + strings.Repeat(" k", 5000) + "\r\nPING\r\n")
+	require.Eventually(t, "the wait for the overdraft", func() bool {
+		holder, _ := s.requests.findObstacle()
+		return holder == other
+	})
+	light.expect("DEL"+strings.Repeat(" k", 1000), ":0")
+	s.requests.charge(other, requestUsage{})
+	heavy.want(":0", "+PONG")
+	require.Eventually(t, "an unused budget", func() bool { return s.requests.used() == 0 })
+}

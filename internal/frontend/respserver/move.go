@@ -10,7 +10,7 @@ const (
 	moveUnspool                 // execute spooled input
 	moveDiscard                 // read, and drop the input: a close with unread input would reset the connection
 	moveResume                  // execute buffered input, or cancel a blocking command
-	moveAdmit                   // get the memory for the EXEC of a large transaction
+	moveAdmit                   // get the memory for the EXEC of a large transaction, or for a command with many keys
 	moveSlice                   // request the next slice of a long reply
 	moveAwaitHangUp             // read nothing, but notice the client's end
 	moveWait                    // read nothing: backpressure

@@ -58,7 +58,7 @@ type requestUsage struct {
 type nextInput struct {
 	awaitsRouter bool  // replies or the spool will free the connection's memory
 	arrived      int64 // bytes in the spool that complete its command; 0 if they don't
-	isExec       bool  // the command is an EXEC, and arrived is the memory that its statements take at once
+	isExec       bool  // the command is an EXEC or has many keys, and arrived is the memory that its statements take at once
 	spools       bool  // the spool can take the rest
 	isStuck      bool  // it should, but is full or frozen
 }

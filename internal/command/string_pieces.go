@@ -238,8 +238,10 @@ func (r *Record) snapshotString(e *Env) Reply {
 	return reply
 }
 
-// streamString returns the reply of GET for a paged string of that length, as a Stream.
+// streamString returns the reply of GET for a paged string of that length, as a Stream. It first reads all pages,
+// because a damaged one in the middle of the reply could only close the connection.
 func (r *Record) streamString(length int, e *Env) Reply {
+	r.openString(e).pieces.visit(0, length, func(int, []byte) bool { return true })
 	sliceBytes := e.Trees.Cache.StreamBytes
 	all := Range{Kind: Bulk, To: length, Bytes: func(c *tree.Collection, from, to int) []byte {
 		p, b := pieces{c: c}, make([]byte, min(to-from, sliceBytes))

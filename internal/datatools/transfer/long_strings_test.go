@@ -80,7 +80,7 @@ func TestLongStringsSurviveBackupAndExport(t *testing.T) {
 	require.Equal(t, describeStrings(t, db, "dense", "sparse"), want)
 }
 
-// GET of these strings exceeds the transaction budget.
+// These strings exceed the transaction budget.
 //
 //test:large
 func TestBackupWithoutFeedReadsALongString(t *testing.T) {
@@ -90,7 +90,7 @@ func TestBackupWithoutFeedReadsALongString(t *testing.T) {
 	run(t, db, "SETRANGE long 1000 "+text, "SETBIT long 79999999 0", "SETRANGE damaged 9000000 "+text+"<corrupt>"+text)
 	corruptEverywhere(t, store, "<corrupt>")
 	db = connect(t, store)
-	require.ErrorContains(t, db.Get(ctx, "long").Err(), "--transaction-budget")
+	require.ErrorContains(t, db.MGet(ctx, "long").Err(), "--transaction-budget")
 	path, o, changed := filepath.Join(t.TempDir(), "b.rdb.zst"), quiet(), false
 	o.Progress = func(int64, int64) {
 		if !changed {
@@ -157,7 +157,7 @@ func TestValuesInPartsSurviveEveryFormat(t *testing.T) {
 	run(t, db, "SETBIT sparse 7 1", "SETRANGE sparse 1048574 across", "SETBIT sparse 79999999 0",
 		"PEXPIREAT sparse 4102444800000", "BF.INSERT filter CAPACITY 3 EXPANSION 30000 ITEMS a b c d",
 		"XADD stream 1-0 f v", "XCFGSET stream IDMP-DURATION 3600", "XADD stream IDMP p m * f v")
-	require.ErrorContains(t, db.Get(ctx, "sparse").Err(), "--transaction-budget") // so a backup needs a snapshot
+	require.ErrorContains(t, db.MGet(ctx, "sparse").Err(), "--transaction-budget") // so a backup needs a snapshot
 	describe := func() string {
 		return fmt.Sprint(db.Do(ctx, "DIGEST", "sparse"), db.Do(ctx, "PEXPIRETIME", "sparse"),
 			db.Do(ctx, "BF.MEXISTS", "filter", "a", "b", "c", "d", "e"), db.Do(ctx, "BF.CARD", "filter"),

@@ -115,3 +115,29 @@ func TestStatementsMustFitTheRoom(t *testing.T) {
 	expect(t, oneLine(r.call(strings.Fields("DEL"+strings.Repeat(" k", room/100))...)), "-"+transactionLimitText(room/8*7))
 	expect(t, r.transact("INCR n"), "*1 :1")
 }
+
+func TestCommandWithManyKeysAsksForMemory(t *testing.T) {
+	for _, c := range []struct {
+		start        []string
+		asks, isHeld bool
+	}{
+		{[]string{"DEL"}, true, true},
+		{[]string{"EXISTS"}, true, false},
+		{[]string{"EVAL_RO", "return 1", "2000"}, true, false},
+		{[]string{"RPUSH"}, false, false},
+	} {
+		r := newRig(nil)
+		requests := r.s.Feed(encodeCommand(repeatWord("k", 2000, c.start...)...), nil)
+		require.Equal(t, len(requests) == 0, c.asks)
+		if !c.asks {
+			continue
+		}
+		r.host.Pause(100, false)
+		r.s.Resume(nil)
+		require.Equal(t, r.s.CountBytesToAdmit() == 0, c.isHeld)
+		r.host.Unpause()
+		r.resume()
+		require.Equal(t, r.takeOutput()[0], ':')
+		require.Equal(t, r.s.HeldBytes(), 0)
+	}
+}

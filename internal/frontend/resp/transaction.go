@@ -69,17 +69,24 @@ func (t *transaction) needsAdmission() bool {
 // awaitsMemoryForKeys is needsAdmission for a command outside MULTI. Its keys take many times their length even while
 // they wait in the core, so it waits as bytes. A blocking command counts as state instead.
 func (t *transaction) awaitsMemoryForKeys(c *call) bool {
-	if len(c.argv) <= smallTransaction/statementKeyBytes || t.open || c.cmd.keyCommand == nil || c.cmd.waits(c.argv) {
+	if len(c.argv) <= smallTransaction/statementKeyBytes || t.open {
 		return false
 	}
+	if locksKeys := c.cmd.script || c.cmd.keyCommand != nil && !c.cmd.waits(c.argv); !locksKeys {
+		return false
+	}
+	t.writes = c.cmd.Writes()
 	t.memory = min(c.estimateKeyMemory(), c.client.countTransactionBytes())
 	return t.needsAdmission()
 }
 
+// chargeTo makes the admitted memory count as a part of the command, until that has its reply.
+func (t *transaction) chargeTo(c *call) { c.size += min(t.memory, math.MaxInt32-c.size) }
+
 // endCommand ends the admission of a command outside MULTI.
 func (t *transaction) endCommand() {
 	if !t.open {
-		t.memory, t.isAdmitted = 0, false
+		t.memory, t.isAdmitted, t.writes = 0, false, false
 	}
 }
 
@@ -288,7 +295,7 @@ func (h *transactionHandler) exec(c *call) {
 	if len(parts) > 0 && !m.watching {
 		h.runAhead(c.client)
 	}
-	c.size += min(m.memory, math.MaxInt32-c.size)
+	m.chargeTo(c)
 	c.reserveAtomic(nil, m.commands)
 	in := c.requests.add(0, step.OpExec, nil)
 	in.Statements, in.Watched = parts, m.watching

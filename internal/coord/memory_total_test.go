@@ -158,7 +158,7 @@ func TestTransactionBorrowsSpareMemory(t *testing.T) {
 			require.Equal(t, r.core.work.TxnBudget()>>20, c.budget)
 			require.Equal(t, len(r.e.Replies), 1)
 			require.Equal(t, r.e.Replies[0].Fault, fault.OK)
-			require.Equal(t, strings.Contains(r.e.Replies[0].Text, "--transaction-budget"), c.budget == 1)
+			require.Equal(t, strings.Contains(r.e.Replies[0].Text, "bytes of memory (--transaction-budget)"), c.budget == 1)
 		})
 	}
 }

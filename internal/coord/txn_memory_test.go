@@ -84,7 +84,7 @@ func TestTransactionsCountTheirMemory(t *testing.T) {
 		{prefix: "del", part: "key:#", valueBytes: 10, keysExist: true, maxPart: 1400},
 		{prefix: "mget", part: "key:#", valueBytes: 10, keysExist: true, maxPart: 1400},
 		{prefix: "mset", part: "key:# $", valueBytes: 10, maxPart: 1500},
-		{prefix: "mset", part: strings.Repeat("k", 1000) + "# $", valueBytes: 10, maxPart: 9000},
+		{prefix: "mset", part: strings.Repeat("k", 1000) + "# $", valueBytes: 10, maxPart: 11_000},
 		{part: "set key:# $", valueBytes: 10, maxPart: 1700},
 		{part: "set key:# $", valueBytes: 1000, maxPart: 5000},
 		{part: "set key:# $", valueBytes: 5000, maxPart: 17_000},

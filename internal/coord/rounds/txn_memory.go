@@ -50,7 +50,7 @@ type txnMemory struct {
 	reply  int64 // of the latest command
 
 	spare int64 // what its statements leave of Work.TxnSpare
-	names int64 // the part of run that uses spare first: the name in one row of each write
+	names int64 // the part of run that uses spare first: some copies of each written name
 
 	dropped int64 // values that its commands need, and that did not fit
 	large   bool  // it uses a large value or page, or builds a large reply: see reply_memory.go
@@ -92,10 +92,15 @@ func (c *Txns) measureWrite(h *LockedKey) int64 {
 	return int64(value + rowsPerWrite*len(h.Key) + rows.EntrySize)
 }
 
+// A written name is also in the request table, and on its way to the servers. lockBytes allows for a short one.
+const indexedCopies, shortNameBytes = 2, 32
+
 // setWrite records the result of measureWrite.
 func (m *txnMemory) setWrite(h *LockedKey, bytes int64) {
 	if h.written == 0 {
-		m.names += writeCopies * int64(len(h.Key))
+		indexed := indexedCopies * int64(max(0, len(h.Key)-shortNameBytes))
+		m.run += indexed
+		m.names += indexed + writeCopies*int64(len(h.Key))
 	}
 	m.run += writeCopies * (bytes - h.written)
 	h.written = bytes
@@ -216,14 +221,14 @@ func (t *Txn) dropValue(o *Op) {
 // reportOverBudget emits the event for a transaction that exceeds the whole budget, and returns its error.
 func (c *Txns) reportOverBudget() string {
 	c.Event(step.Event{Kind: step.EventTxnRefused})
-	setting := "--transaction-budget"
+	detail := "" // the tools of earlier releases match the text before it
 	if c.Work.TxnCeded > 0 {
-		setting += ", lowered for --search-memory"
+		detail = ", lowered for --search-memory"
 	} else if c.Config.MaxTxnLoan > 0 {
-		setting += ", which follows the container's free memory"
+		detail = ", which follows the container's free memory"
 	}
-	return fmt.Sprintf("ERR the command, script or transaction needs more than %d bytes of memory (%s); nothing was done",
-		c.Work.TxnBudget()-c.Work.TxnCeded, setting)
+	return fmt.Sprintf("ERR the command, script or transaction needs more than %d bytes of memory (--transaction-budget)%s; nothing was done",
+		c.Work.TxnBudget()-c.Work.TxnCeded, detail)
 }
 
 // budgetPerWrite is how much of the budget a transaction above Config.TxnWrites needs for each changed key.

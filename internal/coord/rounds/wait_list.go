@@ -294,7 +294,7 @@ func (c *Rounds) serveList(l *waitList) (stalled bool) {
 			return true
 		case p == nil:
 			return false
-		case !c.Work.hasRoomForAttempt(), l.unknown && !c.Work.hasRoomForProbe():
+		case !c.Work.hasRoomForAttempt(), l.unknown && !l.probing && !c.Work.hasRoomForProbe(p.waiter):
 			return true
 		case !p.waiter.moves() || l.elements == 0 && l.moving == 0:
 			c.probe(l, p.waiter.blocked)
@@ -317,9 +317,11 @@ func (c *Work) hasRoomForAttempt() bool {
 const minProbes, budgetPerProbe = 2048, 8 << 10
 
 // hasRoomForProbe reports whether another unknown key may be read. A probe takes several times the memory of a wait
-// list, and all lists need one when a server connects.
-func (c *Work) hasRoomForProbe() bool {
-	return c.Waiters.probes < max(minProbes, c.Config.TxnBytes/budgetPerProbe)
+// list, and all lists need one when a server connects. A new command with few keys does not wait for those.
+func (c *Work) hasRoomForProbe(w *Waiter) bool {
+	const fewKeys = 8
+	isLight := !w.blocked && len(w.places) <= fewKeys
+	return isLight || c.Waiters.probes < max(minProbes, c.Config.TxnBytes/budgetPerProbe)
 }
 
 // probe queues a request that makes a round read l's key. Its N is the arrival of the latest waiter. If

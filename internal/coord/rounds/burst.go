@@ -50,7 +50,14 @@ func (c *Work) awaitsSwap(g *commitGroup) bool {
 		b.writes = len(g.writes)
 	}
 	waits := func(w *Op) bool { return c.isBurst(w) && pages.CountSwaps(w.garbage) < maxBurstSwaps && !w.urgent }
-	return now-b.since < maxBurstMillis && slices.ContainsFunc(g.writes[:b.writes], waits)
+	return now-b.since < maxBurstMillis && slices.ContainsFunc(g.writes[:b.writes], waits) && !c.holdsAwaitedMemory(g)
+}
+
+// holdsAwaitedMemory reports whether g's replies hold a part of Work.Memory while a reservation waits for it. The
+// swap may be queued behind the command that waits, and then cannot run until g has replied.
+func (c *Work) holdsAwaitedMemory(g *commitGroup) bool {
+	holds := func(out groupOutput) bool { return out.op != nil && out.op.Charged > 0 }
+	return c.Memory.Waiting() > 0 && slices.ContainsFunc(g.outputs, holds)
 }
 
 // unchargeBurst lowers the reservation of a round that has ended to its replies, if it has read a burst. All

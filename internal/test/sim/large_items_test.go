@@ -113,6 +113,31 @@ func TestReadGetsTheMemoryOfABurst(t *testing.T) {
 	s.awaitSuccess(tags...)
 }
 
+// A reply in a burst's group holds the memory for which the key's next command waits, and the swap is queued behind
+// that command. All clients get their replies although no time passes.
+func TestBurstDoesNotWaitForItsOwnMemory(t *testing.T) {
+	const size = 2 * wire.LargeValue
+	s := newHarness(t, func(c *step.Config) {
+		configureForJobs(c)
+		c.LargeBytes = 4 * size
+	})
+	push := jobCommand(size)
+	s.want("1", push)
+	s.Pass(100)
+	tags := []uint64{s.send(false, "incr jobs", push, push)}
+	for _, line := range []string{push, "rpop list", "lindex list 0"} {
+		tags = append(tags, s.startCommand(line))
+	}
+	s.Settle()
+	for i, tag := range tags {
+		if _, answered := s.answers[tag]; !answered {
+			t.Errorf("request %d has no reply", i)
+		}
+	}
+	s.awaitSuccess(tags...)
+	s.requireIdle()
+}
+
 func TestSessionIsOneRecord(t *testing.T) {
 	x := newJobsWorld()
 	defer x.Close()

@@ -157,3 +157,20 @@ func TestBlockingCommandReadsFewKeysAtOnce(t *testing.T) {
 		t.Errorf("%d clients are blocked, after up to %d reads at once", blocked, most)
 	}
 }
+
+// Each comparison of a cached key with its replicas is a request, which no budget counts.
+func TestLargeReadLeavesFewComparisons(t *testing.T) {
+	q, mget := newQueueRig(t), txnShape{prefix: "mget", part: "key:#"}
+	q.core.base.Config.MaxTxnWindow, q.core.base.Config.HotBytes = 100, 8<<20
+	q.onReply = func(step.Reply) {}
+	most := 0
+	q.onStep = func() { most = max(most, q.core.work.Requests.Load()) }
+	for _, s := range []txnShape{{prefix: "mset", part: "key:# v"}, mget, mget, mget} {
+		q.deliver(s.buildInput(q))
+		q.settle()
+		q.wait(1500)
+	}
+	if most < 100 || most > txnParts/5 {
+		t.Errorf("up to %d requests were in progress", most)
+	}
+}

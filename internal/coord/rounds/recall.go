@@ -64,7 +64,7 @@ func (c *reader) findCached(o *Op, head *kv.Head, value *[]byte) bool {
 		return c.Work.Filter.excludes(o.DB, o.Hash) && c.trustsCache(o.Partition())
 	}
 	due := v.checkAt <= c.Time.LastMono
-	if due && o.Kind == KindRound && !o.Pending.First.Cmd.Writes() {
+	if due && !c.mayCompareLater(o) {
 		return false
 	}
 	if v.head.Kind == kv.Live && !v.head.LiveAt(c.Time.Expiry) || !c.trustsCache(o.Partition()) {
@@ -73,6 +73,15 @@ func (c *reader) findCached(o *Op, head *kv.Head, value *[]byte) bool {
 	*head, *value, o.checksCache = v.head, b, due && !v.checking
 	c.Work.Cache.countHit()
 	return true
+}
+
+// mayCompareLater reports whether o may use a cache entry that is due. Only the first keys of a transaction may, because
+// its comparisons all start at its end, and no budget counts them.
+func (c *reader) mayCompareLater(o *Op) bool {
+	if o.Kind == KindLocked {
+		return int(o.KeyIndex) < 4*c.Work.windowSize()
+	}
+	return o.Pending.First.Cmd.Writes()
 }
 
 // trustsCache reports whether a partition has a clean replica that cannot have switched to another router. Three

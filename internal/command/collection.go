@@ -61,7 +61,10 @@ func packArgs(_ *Command, argv [][]byte, a *Args) string {
 // The slice is valid until the next command.
 func (e *Env) beginCollectionCommand(a *Args) [][]byte {
 	e.Trees.CloseAll()
-	e.Trees.Charge(int(binary.LittleEndian.Uint32(a.Value)))
+	const argumentBytes = 64 // unpacked, and sorted for a tree
+	count := int(binary.LittleEndian.Uint32(a.Value))
+	e.Trees.Charge(count)
+	e.Heap.MakeRoom(argumentBytes * count)
 	e.args = unpackArgs(e.args, a.Value)
 	return e.args
 }

@@ -119,11 +119,12 @@ const (
 	entryOverhead        = 64
 )
 
-// A subscription takes subscriptionCopies times the bytes accounted to it, with the replies that list it.
-const subscriptionCopies = 2
+// estimateMemory returns the memory of subscriptions to which that many bytes are accounted, with a reply that lists
+// them.
+func estimateMemory(accounted int) int { return accounted * 7 / 2 }
 
 // SubscriptionMemory estimates the memory of all subscriptions, in bytes.
-func (b *Broker) SubscriptionMemory() int { return subscriptionCopies * b.bytes }
+func (b *Broker) SubscriptionMemory() int { return estimateMemory(b.bytes) }
 
 // LimitSubscriptionMemory sets the SubscriptionMemory beyond which Subscribe fails.
 func (b *Broker) LimitSubscriptionMemory(bytes int) { b.maxMemory = bytes }
@@ -136,7 +137,7 @@ func (b *Broker) Subscribe(id step.ConnID, k Kind, name string) bool {
 		return true
 	}
 	size := len(name) + entryOverhead
-	if b.bytes+size > maxSubscriptionBytes || b.SubscriptionMemory()+subscriptionCopies*size > b.maxMemory {
+	if b.bytes+size > maxSubscriptionBytes || estimateMemory(b.bytes+size) > b.maxMemory {
 		return false
 	}
 	b.bytes += size

@@ -71,7 +71,7 @@ func (c *clientState) countListingBytes(copies int) int {
 
 const (
 	// An arriving command takes argumentBytes for each argument, and arrivingCopies times its length.
-	argumentBytes, arrivingCopies = 48, 3
+	argumentBytes, arrivingCopies = 64, 3
 	// fewArguments is the number of arguments up to which the limits on keys and values bound a command.
 	fewArguments = 8
 )

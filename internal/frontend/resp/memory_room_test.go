@@ -189,3 +189,13 @@ func TestRepeatedWatchNeedsNoRoom(t *testing.T) {
 		require.Equal(t, r.call("WATCH", "a", "b"), okReply)
 	}
 }
+
+func TestLongUnsubscribeIsNotCopied(t *testing.T) {
+	r, name := newRig(nil), strings.Repeat("c", 2*maxIdleBuffer)
+	r.call("SUBSCRIBE", name)
+	r.s.Feed([]byte("UNSUBSCRIBE\r\nPING\r\n"), nil)
+	require.Equal(t, len(r.s.SharedValues()), 1)
+	want := fmt.Sprintf("*3\r\n$11\r\nunsubscribe\r\n$%d\r\n%s\r\n:0\r\n+PONG\r\n", len(name), name)
+	r.collect()
+	require.Equal(t, r.takeOutput() == want, true)
+}

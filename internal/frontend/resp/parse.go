@@ -60,11 +60,16 @@ type parser struct {
 
 // reset prepares the parser for the next command.
 func (p *parser) reset() {
+	p.dropLongSpans()
+	p.state, p.pos, p.left, p.total, p.skipping = atStart, 0, 0, 0, false
+	p.args, p.inline, p.hasLongString = p.args[:0], nil, false
+}
+
+// dropLongSpans frees the positions of a command's arguments, if they are many.
+func (p *parser) dropLongSpans() {
 	if cap(p.args) > maxIdleArguments {
 		p.args = nil
 	}
-	p.state, p.pos, p.left, p.total, p.skipping = atStart, 0, 0, 0, false
-	p.args, p.inline, p.hasLongString = p.args[:0], nil, false
 }
 
 // takeSkipped returns the number of bytes that the caller must not pass again.

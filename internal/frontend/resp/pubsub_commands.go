@@ -51,6 +51,7 @@ func (h *pubsubHandler) unsubscribe(c *call) {
 	if len(names) == 0 {
 		h.host.WithBroker(func(broker *pubsub.Broker) { names = broker.SubscriptionNames(c.client.id, k) })
 	}
+	from := len(b)
 	b = c.growForNames(b, names, len("*3\r\n$12\r\npunsubscribe\r\n$1000\r\n\r\n:100000\r\n"))
 	for _, name := range names {
 		h.host.WithBroker(func(broker *pubsub.Broker) {
@@ -59,11 +60,13 @@ func (h *pubsubHandler) unsubscribe(c *call) {
 		})
 		b = appendConfirmation(b, c, k, []byte(name))
 	}
-	c.client.limits.Heap.MakeRoom(2 * len(b)) // the connection's copy can take the place of the subscriptions
 	if len(names) == 0 {
 		b = appendConfirmation(b, c, k, nil)
 	}
 	c.push(b)
+	if c.inPlace && !c.nested {
+		c.replies.shareLongReply(from)
+	}
 }
 
 // growForNames allocates a reply that lists the names, with that many more bytes each, so that it is not copied as it
@@ -73,7 +76,7 @@ func (c *call) growForNames(b []byte, names []string, frameBytes int) []byte {
 	for _, name := range names {
 		size += len(name) + frameBytes
 	}
-	c.client.limits.Heap.MakeRoom(2 * size) // the connection copies it
+	c.client.limits.Heap.MakeRoom(2 * size) // the connection may copy it
 	return slices.Grow(b, size)
 }
 

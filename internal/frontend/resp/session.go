@@ -343,12 +343,14 @@ func (s *Session) execute(result parseResult, b []byte) bool {
 		if cap(s.argv) > maxIdleArguments {
 			s.argv = nil
 		}
+		s.client.limits.Heap.MakeRoom(argumentBytes * len(s.parser.args))
 		s.argv = s.parser.arguments(b, s.argv[:0])
+		s.parser.dropLongSpans()
 		size := s.parser.total
 		if size == 0 {
 			size = s.parser.pos // an inline command announces no lengths
 		}
-		s.client.limits.Heap.MakeRoom(size) // the command may copy its arguments
+		s.client.limits.Heap.MakeRoom(size + argumentBytes*len(s.argv)) // the command may copy its arguments
 		s.dispatcher.call.inputFollows = s.parser.pos < len(b)
 		s.dispatcher.call.ownsInput = s.input.yieldsToCommand(size, len(b)-s.parser.pos)
 		return s.dispatcher.dispatch(b[:s.parser.pos], s.argv, size)

@@ -16,7 +16,7 @@ func TestKeysGetWhatOthersLeave(t *testing.T) {
 	defer indexerMemory.Store(0)
 	for _, c := range []struct{ memory, excess, indexer, keys, loan int64 }{ // in MiB
 		{64, 0, 0, 16, 14},
-		{128, 0, 0, 44, 39},
+		{128, 0, 0, 40, 36},
 		{256, 0, 0, 116, 104},
 		{256, 16, 0, 100, 90},
 		{256, 0, 16, 100, 104}, // the router subtracts the indexer
@@ -38,7 +38,7 @@ func TestArchiverTakesFromKeysLoanAndCaches(t *testing.T) {
 	liveHeap.Store(0)
 	for _, c := range []struct{ memory, keys, loan, cache int64 }{ // in MiB
 		{64, 16, 7, 40},
-		{128, 32, 25, 80},
+		{128, 32, 21, 80},
 		{256, 84, 75, 160},
 		{1024, 416, 374, 672},
 	} {
@@ -52,12 +52,12 @@ func TestArchiverTakesFromKeysLoanAndCaches(t *testing.T) {
 	}
 }
 
-// TestKeysTakeTheLoanBack runs a script of 40 MB in a store of 128 MiB, before and after long keys fill it.
+// TestKeysTakeTheLoanBack runs a script of 40 MB in a store of 144 MiB, before and after long keys fill it.
 func TestKeysTakeTheLoanBack(t *testing.T) {
 	const script = "local t = {} for i = 1, ARGV[1] do t[i] = string.rep('x', 1e6) end return #t"
 	v := sampleVolume{t, t.TempDir()}
 	settings := v.parse("--max-value", "4MiB", "--large-budget", "16MiB", "--page-cache", "8MiB", "--record-cache", "2MiB")
-	settings.Memory = 128 << 20
+	settings.Memory = 144 << 20
 	settings.Core.TotalBytes, settings.Core.TxnBytes, settings.Core.MaxTxnLoan = 40<<20, 24<<20, 1<<30
 	for _, isNew := range []bool{true, false} {
 		require.NoError(t, v.runWith(settings, func(s sampleSession) {
@@ -65,7 +65,7 @@ func TestKeysTakeTheLoanBack(t *testing.T) {
 			defer client.Close()
 			if isNew {
 				require.NoError(t, client.Eval(t.Context(), script, nil, 40).Err())
-				for i := range 43 * 32 { // more than the 40 MiB at which a quarter's volume stops opening
+				for i := range 48 * 32 { // more than the 45 MiB at which a quarter's volume stops opening
 					require.NoError(t, client.Set(t.Context(), fmt.Sprint(strings.Repeat("k", 32<<10), i), 1, 0).Err())
 				}
 			}

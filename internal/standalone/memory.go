@@ -31,10 +31,11 @@ const (
 )
 
 // keyBytes returns the memory for keys, above which the servers refuse new ones. It leaves room for the router's
-// budgets, the working set, a dump and some garbage. taken is what child processes and raised budgets need beyond that.
+// budgets, the working set, a dump, a health check and some garbage. taken is what child processes and raised budgets
+// need beyond that.
 func (m memoryPlan) keyBytes(taken int64) int64 {
-	const fixedBytes = 28 << 20
-	return max(m.usualKeyBytes(), int64(min(m/2, m/16*9-fixedBytes))-taken)
+	const fixedBytes = 36 << 20
+	return max(m.usualKeyBytes(), int64(min(m/2, m/32*19-fixedBytes))-taken)
 }
 
 // lendBytes returns the memory that transactions may borrow while keys leave unused bytes of keyBytes. The rest is for

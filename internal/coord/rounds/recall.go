@@ -75,8 +75,8 @@ func (c *reader) findCached(o *Op, head *kv.Head, value *[]byte) bool {
 	return true
 }
 
-// mayCompareLater reports whether o may use a cache entry that is due. Only the first keys of a transaction may, because
-// its comparisons all start at its end, and no budget counts them.
+// mayCompareLater reports whether o may use a cache entry that is due. Only the first keys of a transaction may,
+// because its comparisons all start at its end, and no budget counts them.
 func (c *reader) mayCompareLater(o *Op) bool {
 	if o.Kind == KindLocked {
 		return int(o.KeyIndex) < 4*c.Work.windowSize()

@@ -52,8 +52,8 @@ func (c *clientState) countTransactionBytes() int {
 	return min(c.limits.MaxTransaction, c.room.Transaction/8*7) // the rest is for the core's copy
 }
 
-// FitString returns the length of the longest string that a command can return within a transaction budget, which counts
-// a reply twice, beside its keys and pages.
+// FitString returns the length of the longest string that a command can return within a transaction budget, which
+// counts a reply twice, beside its keys and pages.
 func FitString(budget int) int { return budget/2 - budget/64 }
 
 // countStringBytes returns the part of Limits.MaxString that the format level and the room allow.

@@ -2,7 +2,9 @@ package sim
 
 import (
 	"encoding/binary"
+	"strings"
 
+	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -13,6 +15,17 @@ import (
 
 // Down reports whether the router has no running core.
 func (r *Router) Down() bool { return r.core == nil }
+
+// FindHintedValue returns the value of a journal row whose key ends with suffix, or nil.
+func (r *Router) FindHintedValue(suffix string) []byte {
+	for _, key := range r.volume.Keys() {
+		if key[0] == rows.ValueRows && strings.HasSuffix(key, suffix) {
+			value, _ := r.volume.Row(key)
+			return value
+		}
+	}
+	return nil
+}
 
 // Incarnation identifies the running core. It counts the starts of all routers in the world.
 func (r *Router) Incarnation() int { return r.incarnation }

@@ -29,6 +29,7 @@ type hangUpPhase struct {
 	released   bool             // the stall has ended
 	pending    int              // increments without a reply
 	increments int              // that have succeeded
+	written    int              // increments that the journal had before the stall ended
 }
 
 // leavingClient is a client that hangs up.
@@ -74,6 +75,7 @@ func (p *hangUpPhase) hangUpInStall() {
 	}
 	p.advance(p.p.Config.AwayMillis + p.p.Config.HeartbeatMillis)
 	p.released = true
+	p.written, _ = strconv.Atoi(string(p.core.router.FindHintedValue(hangUpKey))) // no hint counts as 0
 	for _, srv := range p.w.Servers {
 		srv.Release()
 	}
@@ -117,6 +119,7 @@ func (p *hangUpPhase) hangUpClient(c *leavingClient, waitedMillis int64) {
 
 // checkReply checks that a sender's increment has run, and that a paused store has dropped that of any other client.
 // A router that knows the counter may instead answer from its buffer during the pause, and then no request piles up.
+// Such a write stays even if its reply follows the pause, because only commands that have changed nothing are dropped.
 func (p *hangUpPhase) checkReply(c *leavingClient, rp *step.Reply) {
 	mustStay := c.nextTag > rp.Tag // only the end of a pipeline is dropped
 	c.nextTag = max(c.nextTag, rp.Tag+1)
@@ -129,7 +132,7 @@ func (p *hangUpPhase) checkReply(c *leavingClient, rp *step.Reply) {
 	switch {
 	case hasRun && !c.givesUp:
 		p.cover(stateSenderServed)
-	case hasRun && p.pauses && p.released && !mustStay:
+	case hasRun && p.pauses && p.released && !mustStay && p.increments > p.written:
 		p.failf("BOUNDED", hangUpKey, "request %d has run, although its client gave up while it waited", rp.Tag)
 	case hasRun:
 	case p.isAtLimit(rp.Fault):

@@ -165,9 +165,12 @@ func (s *site) heal() {
 	}
 }
 
-// await heals the site, and lets time pass until poll returns "".
+// await heals the site, and lets time pass until poll returns "". It fails the run on timeout.
+//
+// A long run gets one time slice per simulated tick, but at least one per millisecond from a real router. So while
+// the core waits for a slice, a tick counts as one millisecond of the timeout. An endless run still exceeds it.
 func (s *site) await(promise string, poll func() string) {
-	for waited := int64(0); s.out.Failure == nil; {
+	for waited, counted := int64(0), int64(0); s.out.Failure == nil; {
 		s.heal()
 		s.world.Settle()
 		problem := poll()
@@ -175,12 +178,17 @@ func (s *site) await(promise string, poll func() string) {
 		if problem == "" {
 			return
 		}
-		if waited > convergeMillis+s.p.Config.SlowLongestMillis() {
+		if counted > convergeMillis+s.p.Config.SlowLongestMillis() {
 			s.failf(promise, "", "the second store is healed, but %s", problem)
 		}
 		pause := min(max(step.TickInterval, waited/4), 1000)
 		s.world.Pass(pause)
 		waited += pause
+		if s.world.Router.Vitals().Slicing {
+			counted += pause / step.TickInterval
+		} else {
+			counted += pause
+		}
 	}
 }
 

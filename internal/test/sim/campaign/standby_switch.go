@@ -26,7 +26,7 @@ const (
 	finalPolls       = 3  // of the demoted store, before its workers leave
 	maxExtendedKeys  = 6
 	// maxSplitPages limits the flat strings that are extended. APPEND splits one into pages, and with tiny pages and
-	// time slices a longer one needs more ticks than a request may take.
+	// time slices each piece needs a slice. This allows about 9,000 of the 60,000 slices that site.await waits for.
 	maxSplitPages = 256
 	// One promoted store with a single router in adoptionOneIn loses its journal before its first write.
 	adoptionOneIn = 3

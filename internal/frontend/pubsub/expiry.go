@@ -31,6 +31,7 @@ const timerOverhead = 112
 // expiryTimers holds the timers, by key and by deadline.
 type expiryTimers struct {
 	byKey map[dbKey]*expiryTimer
+	peak  kv.MapPeak // of byKey
 	heap  step.TimerHeap[*expiryTimer]
 	bytes int
 }
@@ -136,7 +137,7 @@ func (b *Broker) cancelTimer(p dbKey) {
 }
 
 func (b *Broker) unindexTimer(a *expiryTimer) {
-	delete(b.timers.byKey, a.dbKey)
+	kv.DeleteEntry(&b.timers.byKey, &b.timers.peak, a.dbKey)
 	b.timers.bytes -= len(a.key) + timerOverhead
 }
 

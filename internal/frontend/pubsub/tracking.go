@@ -212,7 +212,7 @@ func (b *Broker) UntrackKey(id step.ConnID, key string) {
 		return
 	}
 	t.bytes -= trackedSize(key, nil)
-	delete(t.keys, key)
+	kv.DeleteEntry(&t.keys, &t.peak, key)
 }
 
 // evict removes keys until the table is within its limits. It invalidates them, since their later changes

@@ -74,7 +74,7 @@ func (s *Session) TransactionBytes() int {
 	if tx.isAdmitted {
 		held = tx.memory
 	}
-	return max(0, held-smallTransaction)
+	return max(0, held-s.client.room.countSmallBytes())
 }
 
 // TakeChunks removes the commands of an open transaction from the session, unless its EXEC was admitted. The caller
@@ -95,10 +95,10 @@ func (s *Session) HasTakenChunks() bool { return s.dispatcher.handlers.transacti
 // with many keys waits for that call. Otherwise it returns 0.
 func (s *Session) CountBytesToAdmit() int {
 	tx := &s.dispatcher.handlers.transaction.tx
-	if s.dispatcher.wait != waitAdmission || !tx.needsAdmission() || s.client.quitting {
+	if s.dispatcher.wait != waitAdmission || !tx.needsAdmission(s.client.room) || s.client.quitting {
 		return 0
 	}
-	return tx.memory - smallTransaction
+	return max(1, tx.memory-s.client.room.countSmallBytes()) // the room may have grown since TakeChunks
 }
 
 // Admit makes such a command runnable. taken has all results of TakeChunks since MULTI, in order.

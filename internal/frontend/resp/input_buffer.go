@@ -79,6 +79,17 @@ func (b *inputBuffer) compact() {
 	}
 }
 
+// fit frees the spare capacity of a buffer that heldBytes counts by its contents.
+func (b *inputBuffer) fit() {
+	rest := b.unparsed()
+	if len(rest) <= maxIdleBuffer && cap(b.buf) > len(rest)+len(rest)/4+minSpareBytes {
+		b.buf, b.start = bytes.Clone(rest), 0
+	}
+}
+
+// minSpareBytes is the spare capacity that is not worth a copy.
+const minSpareBytes = 512
+
 // maxConsumedBytes is how much parsed input a buffer may keep. No budget counts it.
 const maxConsumedBytes = 1 << 20
 

@@ -66,7 +66,7 @@ func (l *listedKeys) appendReply(b []byte, q *replyQueue) []byte {
 			continue
 		}
 		q.out = b
-		q.appendShared(c.encoded[:len(c.encoded)-len("\r\n")], ReplyBudget)
+		q.shareEncoded(c.encoded)
 		b = q.out
 	}
 	return b

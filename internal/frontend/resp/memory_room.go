@@ -16,6 +16,7 @@ type Room struct {
 	State       int // for Session.StateBytes
 	Listing     int // for the keys that KEYS has collected
 	Transaction int // for the statements of a transaction or multi-key command
+	Allowance   int // for those of a small one, which needs no admission
 }
 
 const errNoRoom = "ERR the command needs more memory than the router's memory limit leaves; nothing was done"
@@ -27,6 +28,9 @@ const errNoStateRoom = "ERR the watched keys, blocking commands, tracking prefix
 func (s *Session) SetRoom(r Room) { s.client.room = r }
 
 func (r Room) countWorkBytes() int { return cmp.Or(r.Work, math.MaxInt) }
+
+// countSmallBytes returns the memory that a transaction may take without backpressure.
+func (r Room) countSmallBytes() int { return min(smallTransaction, cmp.Or(r.Allowance, math.MaxInt)) }
 
 // countCompilerBytes returns the memory in which a script or library must compile. The rest is for garbage.
 func (r Room) countCompilerBytes() int { return min(script.MaxCompilerBytes, r.countWorkBytes()/8*7) }
@@ -70,8 +74,9 @@ func (c *clientState) countListingBytes(copies int) int {
 }
 
 const (
-	// An arriving command takes argumentBytes for each argument, and arrivingCopies times its length.
-	argumentBytes, arrivingCopies = 64, 3
+	// An arriving command takes argumentBytes for each argument, and arrivingQuarters/4 times its length: its
+	// buffer, the one that replaces it as it grows, and some garbage.
+	argumentBytes, arrivingQuarters = 64, 11
 	// fewArguments is the number of arguments up to which the limits on keys and values bound a command.
 	fewArguments = 8
 )
@@ -82,7 +87,7 @@ func (s *Session) skipIfTooLarge() {
 	if p.state == atStart || p.skipping || p.argc <= fewArguments || p.limits.admitsAnySize() {
 		return
 	}
-	if argumentBytes*p.argc+arrivingCopies*p.total > s.client.room.countWorkBytes() {
+	if argumentBytes*p.argc+arrivingQuarters*p.total/4 > s.client.room.countWorkBytes() {
 		p.skip(errNoRoom)
 		p.args = nil
 	}
@@ -176,3 +181,6 @@ func (s *Session) TrimBuffers(bytes int) {
 		s.Shrink()
 	}
 }
+
+// FitInput frees the input buffer's spare capacity, for a session that gets no input for a while.
+func (s *Session) FitInput() { s.input.fit() }

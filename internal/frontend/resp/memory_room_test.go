@@ -94,6 +94,7 @@ func TestStateFollowsRoom(t *testing.T) {
 		r.s.SetRoom(Room{State: room})
 		require.Equal(t, r.call(strings.Fields(c.fills[0]+long)...), refusal)
 		require.Equal(t, r.s.StateBytes(), 0)
+		r.call("UNWATCH") // or the refused WATCH would abort the next transaction
 		for _, line := range c.fills {
 			r.call(strings.Fields(line)...)
 		}
@@ -198,4 +199,35 @@ func TestLongUnsubscribeIsNotCopied(t *testing.T) {
 	want := fmt.Sprintf("*3\r\n$11\r\nunsubscribe\r\n$%d\r\n%s\r\n:0\r\n+PONG\r\n", len(name), name)
 	r.collect()
 	require.Equal(t, r.takeOutput() == want, true)
+}
+
+// A client may send EXEC before it has read that its WATCH was refused.
+func TestRefusedWatchAbortsTheTransaction(t *testing.T) {
+	for _, room := range []Room{{State: 10_000}, {Transaction: 10_000}} {
+		r := newRig(nil)
+		r.s.SetRoom(room)
+		transact := func() string {
+			r.call("MULTI")
+			r.call("SET", "k", "v")
+			return r.call("EXEC")
+		}
+		require.Equal(t, r.call(repeatWord("k", 100, "WATCH")...)[0], '-')
+		require.Equal(t, transact(), "-"+errExecAbort+"\r\n")
+		require.Equal(t, transact(), "*1\r\n"+okReply)
+		r.call(repeatWord("k", 100, "WATCH")...)
+		r.call("UNWATCH")
+		require.Equal(t, transact(), "*1\r\n"+okReply)
+	}
+}
+
+func TestFitInput(t *testing.T) {
+	r, value := newRig(nil), strings.Repeat("x", 30_000)
+	commands := slices.Concat(encodeCommand("SET", "a", value), encodeCommand("SET", "b", value))
+	r.feed(commands[:1000])
+	r.feed(commands[1000:31_000])
+	r.s.FitInput()
+	require.Equal(t, cap(r.s.input.buf) < 2000, true)
+	r.feed(commands[31_000:])
+	require.Equal(t, r.takeOutput(), okReply+okReply)
+	require.Equal(t, r.call("STRLEN", "b"), ":30000\r\n")
 }

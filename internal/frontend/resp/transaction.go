@@ -45,6 +45,8 @@ type transaction struct {
 	swaps  bool // it is a SWAPDB, which the core runs only as a request of its own
 	// watching is set from the first WATCH, before MULTI, until UNWATCH or the end of the transaction.
 	watching bool
+	// lacksWatch is set like watching, by a WATCH that got no memory. The client may send EXEC before it sees that error.
+	lacksWatch bool
 
 	queue      commandQueue // until EXEC builds the commands
 	memory     int          // estimated bytes of the built commands
@@ -62,14 +64,14 @@ type transaction struct {
 func (t *transaction) reset() { *t = transaction{} }
 
 // needsAdmission reports whether EXEC, or a command with many keys, must wait for Session.Admit.
-func (t *transaction) needsAdmission() bool {
-	return !t.isAdmitted && (t.memory > smallTransaction || t.queue.taken > 0)
+func (t *transaction) needsAdmission(room Room) bool {
+	return !t.isAdmitted && (t.memory > room.countSmallBytes() || t.queue.taken > 0)
 }
 
 // awaitsMemoryForKeys is needsAdmission for a command outside MULTI. Its keys take many times their length even while
 // they wait in the core, so it waits as bytes. A blocking command counts as state instead.
 func (t *transaction) awaitsMemoryForKeys(c *call) bool {
-	if len(c.argv) <= smallTransaction/statementKeyBytes || t.open {
+	if len(c.argv) <= c.client.room.countSmallBytes()/statementKeyBytes || t.open {
 		return false
 	}
 	if locksKeys := c.cmd.script || c.cmd.keyCommand != nil && !c.cmd.waits(c.argv); !locksKeys {
@@ -77,7 +79,7 @@ func (t *transaction) awaitsMemoryForKeys(c *call) bool {
 	}
 	t.writes = c.cmd.Writes()
 	t.memory = min(c.estimateKeyMemory(), c.client.countTransactionBytes())
-	return t.needsAdmission()
+	return t.needsAdmission(c.client.room)
 }
 
 // chargeTo makes the admitted memory count as a part of the command, until that has its reply.
@@ -189,7 +191,7 @@ func (h *transactionHandler) multi(c *call) {
 		c.fail("ERR MULTI calls can not be nested")
 		return
 	}
-	h.tx = transaction{open: true, watching: h.tx.watching}
+	h.tx = transaction{open: true, watching: h.tx.watching, failed: h.tx.lacksWatch}
 	c.ok()
 }
 
@@ -410,7 +412,7 @@ func (h *transactionHandler) discard(c *call) {
 }
 
 func (h *transactionHandler) unwatch(c *call) {
-	h.tx.watching = false
+	h.tx.watching, h.tx.lacksWatch = false, false
 	c.ok()
 }
 

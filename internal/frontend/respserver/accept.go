@@ -39,8 +39,8 @@ func (s *Server) serveConn(nc net.Conn) {
 	if s.denyUnprotected(nc) {
 		return
 	}
-	if !s.reserveConn() {
-		s.reject(nc)
+	if refusal := s.reserveConn(); refusal != "" {
+		s.reject(nc, refusal)
 		return
 	}
 	// Assign connections to loops round robin, regardless of their load.
@@ -83,19 +83,23 @@ func (s *Server) addConn(c *Conn) bool {
 	}
 	s.mu.conns[c.id] = c
 	s.memory.connections.Store(int64(len(s.mu.conns)))
+	s.fitAllowance()
 	return true
 }
 
-// reserveConn reserves one of the maxclients connections, and reports whether one was free. TLS handshakes
-// call it concurrently. The caller must follow up with addConn or cancelReservation.
-func (s *Server) reserveConn() bool {
+// reserveConn reserves one of the maxclients connections, or returns why it can't. TLS handshakes call it
+// concurrently. A reservation must end with addConn or cancelReservation.
+func (s *Server) reserveConn() (refusal string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.mu.stopped || len(s.mu.conns)+s.mu.pending >= s.Settings().AllowedClients() {
-		return false
+	switch count := len(s.mu.conns) + s.mu.pending + 1; {
+	case s.mu.stopped || count > s.Settings().AllowedClients():
+		return reasonLimit
+	case !s.hasMemoryForConns(count):
+		return reasonMemoryLimit
 	}
 	s.mu.pending++
-	return true
+	return ""
 }
 
 func (s *Server) cancelReservation() {
@@ -105,11 +109,11 @@ func (s *Server) cancelReservation() {
 }
 
 // reject sends the max clients error in one write, which a new socket always accepts, and closes the
-// connection.
-func (s *Server) reject(nc net.Conn) {
+// connection. Libraries match the whole text of that error, so only the log has the reason.
+func (s *Server) reject(nc net.Conn, reason string) {
 	s.stats.rejected.Add(1)
 	_ = nc.SetWriteDeadline(time.Now().Add(time.Second))
 	_, _ = nc.Write([]byte("-ERR max number of clients reached\r\n"))
 	_ = nc.Close()
-	s.cfg.Observe(Event{Kind: EventRejected, Addr: nc.RemoteAddr().String(), Reason: reasonLimit})
+	s.cfg.Observe(Event{Kind: EventRejected, Addr: nc.RemoteAddr().String(), Reason: reason})
 }

@@ -3,7 +3,7 @@ package respserver
 import "sync/atomic"
 
 const (
-	// exemptCommandBytes is what the pending commands of any connection may use: about 32 short ones.
+	// exemptCommandBytes is what the pending commands of a connection may use, within its allowance: about 32 short ones.
 	exemptCommandBytes = 64 << 10
 	// minCommandBudget lets one connection keep the servers busy, however small the other budgets are.
 	minCommandBudget = 4 << 20
@@ -29,7 +29,7 @@ func (b *commandBudget) init(requestBytes int64) {
 
 // chargeCommandsLocked sets the connection's charge for pending commands that use this many bytes.
 func (c *Conn) chargeCommandsLocked(bytes int) {
-	chargeExcess(&c.server.commands.used, &c.mu.commandCharge, bytes-exemptCommandBytes)
+	chargeExcess(&c.server.commands.used, &c.mu.commandCharge, bytes-c.server.memory.capExemption(exemptCommandBytes))
 }
 
 // chargeExcess sets a connection's charge to its bytes beyond an exemption, if it has any, and updates the total.
@@ -44,5 +44,5 @@ func chargeExcess(total *atomic.Int64, charge *int64, excess int) {
 func (c *Conn) limitCommandsLocked() {
 	b := &c.server.commands
 	unused := max(0, b.limit.Load()-b.used.Load())
-	c.mu.session.LimitCommands(int(exemptCommandBytes + c.mu.commandCharge + unused/2))
+	c.mu.session.LimitCommands(c.server.memory.capExemption(exemptCommandBytes) + int(c.mu.commandCharge+unused/2))
 }

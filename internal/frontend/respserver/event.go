@@ -49,6 +49,7 @@ const (
 	reasonNoReceipt     = "did not acknowledge its job"
 	reasonDemoted       = "the store is no longer the primary"
 	reasonLimit         = "max number of clients reached"
+	reasonMemoryLimit   = "the router's memory limit allows no more clients"
 	reasonHandshake     = "the TLS handshake failed: "             // followed by the cause
 	reasonAccept        = "the connection could not be accepted: " // followed by the cause
 )

@@ -82,7 +82,8 @@ func (c *Conn) settleSpoolLocked() {
 		c.closeSpoolLocked()
 		return
 	}
-	isFull := !c.server.requests.mayHoldForSpool(int64(in.queue.Usage().Memory))
+	exempt := c.server.memory.capExemption(exemptBytes)
+	isFull := !c.server.requests.mayHoldForSpool(int64(in.queue.Usage().Memory), int64(exempt))
 	wasFull := in.isFull.Swap(isFull)
 	if isFull && !wasFull {
 		c.server.spool.Wake()
@@ -172,9 +173,9 @@ const usualLoadBytes, maxLoadBytes = 64 << 10, 1 << 20
 
 // loadLocked makes the first spooled bytes ready for the session. Another goroutine reads those on disk.
 func (c *Conn) loadLocked(in *spooledInput) move {
-	n := usualLoadBytes
+	n := c.server.memory.capExemption(usualLoadBytes)
 	if c.server.requests.hasTurn(&c.account) {
-		n = max(n, min(c.mu.session.CountMissingBytes(), maxLoadBytes))
+		n = max(usualLoadBytes, min(c.mu.session.CountMissingBytes(), maxLoadBytes))
 	}
 	b := in.queue.TakeFromMemory(make([]byte, 0, min(n, in.bytes)))
 	if len(b) < cap(b) {

@@ -17,16 +17,18 @@ import (
 const (
 	// connectionBytes is the memory of a connection, with its socket.
 	connectionBytes = 16 << 10
+	// idleConnectionBytes is the memory of one that sends only short commands, one at a time.
+	idleConnectionBytes = 8 << 10
 	// exemptStateBytes is the resp.Session.StateBytes that any connection may have.
 	exemptStateBytes = 8 << 10
-	// minBufferBytes is what any connection may keep of its buffers.
-	minBufferBytes = 8 << 10
+	// minAllowance and maxAllowance bound memoryShare.allowance.
+	minAllowance, maxAllowance = 4 << 10, 4 << 20
 	// maxOutboxBuffer is the largest buffer that a connection's outbox keeps.
 	maxOutboxBuffer = 64 << 10
 
-	// The fractions of the total: for tracked keys and again for their timers, for compiled scripts, for idle buffers,
-	// and the least that subscriptions and state leave to one command.
-	trackingShare, scriptShare, bufferShare, workShare = 4, 2, 8, 4
+	// The fractions of the total: for tracked keys and again for their timers, for compiled scripts, for the
+	// connections' allowances, and the least that subscriptions and state leave to one command.
+	trackingShare, scriptShare, allowanceShare, workShare = 4, 2, 16, 4
 	// Listings of keys together leave this fraction of the room for a command. Each one has at least the second.
 	unlistedShare, minListingShare = 3, 128
 	// evictionShare is the fraction of its budget by which tracking shrinks at a time. Each eviction sends a message.
@@ -39,8 +41,12 @@ type memoryShare struct {
 	transaction atomic.Int64 // step.Effects.TxnRoom
 	connections atomic.Int64 // their number
 	state       atomic.Int64 // of all sessions, beyond exemptStateBytes each
+	// allowance is an equal part of allowanceShare. It caps each amount that a connection may hold outside the budgets:
+	// one read, a partial command, an open transaction and pending commands. Otherwise their sum would have no bound.
+	allowance atomic.Int64
 
-	subscriptions, caches atomic.Int64 // as of the latest fitTables; caches includes durable code
+	subscriptions atomic.Int64 // as of the latest withBroker
+	caches        atomic.Int64 // as of the latest fitTables, with durable code
 }
 
 const unlimitedBytes = math.MaxInt / 4
@@ -51,6 +57,23 @@ func (m *memoryShare) init(total int64) {
 	}
 	m.total.Store(total)
 	m.free.Store(total)
+}
+
+// capExemption returns the part of an exemption that a connection has now.
+func (m *memoryShare) capExemption(bytes int) int { return min(bytes, int(m.allowance.Load())) }
+
+// fitAllowance must follow each change of the total, or of the number of connections.
+func (s *Server) fitAllowance() {
+	m := &s.memory
+	equalPart := m.total.Load() / allowanceShare / max(1, m.connections.Load())
+	bytes := min(max(equalPart, minAllowance), maxAllowance)
+	if bytes == m.allowance.Load() {
+		return
+	}
+	m.allowance.Store(bytes)
+	for _, loop := range s.cfg.Loops {
+		loop.LimitReads(int(bytes))
+	}
 }
 
 // countRoom returns the memory for one command, and that by which subscriptions and state may still grow.
@@ -66,9 +89,17 @@ func (s *Server) ClientBytes() int64 {
 }
 
 // ClientTableBytes returns the value for step.Effects.ClientTableBytes.
-func (s *Server) ClientTableBytes() int64 {
+func (s *Server) ClientTableBytes() int64 { return s.PinnedBytes() + s.memory.caches.Load() }
+
+// PinnedBytes returns the part of ClientTableBytes that only the clients can free.
+func (s *Server) PinnedBytes() int64 {
 	m := &s.memory
-	return connectionBytes*m.connections.Load() + m.state.Load() + m.subscriptions.Load() + m.caches.Load()
+	return connectionBytes*m.connections.Load() + m.state.Load() + m.subscriptions.Load()
+}
+
+// hasMemoryForConns reports whether that many idle connections fit into the total. An index does not lower that limit.
+func (s *Server) hasMemoryForConns(count int) bool {
+	return int64(count)*idleConnectionBytes <= max(s.memory.total.Load(), s.cfg.Settings.Core.TotalBytes)
 }
 
 // ShareMemory takes step.Effects.TotalBytes and FreeBytes, and fits the budgets for requests and commands to them. The
@@ -76,6 +107,7 @@ func (s *Server) ClientTableBytes() int64 {
 func (s *Server) ShareMemory(total, free int64) {
 	s.memory.total.Store(total)
 	s.memory.free.Store(free)
+	s.fitAllowance()
 	s.requests.share(free)
 	s.commands.limit.Store(step.ShareOf(s.commands.configured, s.commands.used.Load(), free))
 }
@@ -95,7 +127,6 @@ func (s *Server) fitTables() {
 		keys, timers := b.TrackedBytes()
 		caches = keys + timers
 
-		m.subscriptions.Store(int64(b.SubscriptionMemory()))
 		_, growth := m.countRoom()
 		b.LimitSubscriptionMemory(b.SubscriptionMemory() + int(growth))
 	})
@@ -117,6 +148,7 @@ func (c *Conn) setRoomLocked() {
 		Work: int(work), State: int(exemptStateBytes + c.mu.stateCharge + growth),
 		Listing:     int(max(work-work/unlistedShare-othersExcess, work/minListingShare, 1)),
 		Transaction: int(c.server.memory.transaction.Load()),
+		Allowance:   int(c.server.memory.allowance.Load()),
 	})
 }
 
@@ -125,13 +157,19 @@ func (c *Conn) chargeStateLocked(bytes int) {
 	chargeExcess(&c.server.memory.state, &c.mu.stateCharge, bytes-exemptStateBytes)
 }
 
-// trimBuffersLocked limits the buffers that the connection keeps for reuse to an equal part of their share.
+// trimBuffersLocked limits the buffers that the connection keeps for reuse to twice its allowance.
 func (c *Conn) trimBuffersLocked() {
-	m := &c.server.memory
-	bytes := int(max(minBufferBytes, m.total.Load()/bufferShare/max(1, m.connections.Load())))
+	bytes := 2 * int(c.server.memory.allowance.Load())
 	c.mu.session.TrimBuffers(bytes)
 	if outbox := min(maxOutboxBuffer, bytes/4); outbox != c.mu.outboxBuffer {
 		c.mu.outboxBuffer = outbox
 		c.out.SetMaxIdleBuffer(outbox)
+	}
+}
+
+// fitInputLocked frees what no budget counts of a waiting connection's input buffer, unless its allowance covers that.
+func (c *Conn) fitInputLocked() {
+	if c.server.memory.capExemption(usualLoadBytes) < usualLoadBytes {
+		c.mu.session.FitInput()
 	}
 }

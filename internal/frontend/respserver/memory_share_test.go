@@ -117,3 +117,58 @@ func TestManyKeysWaitForTheRequestBudget(t *testing.T) {
 	heavy.want(":0", "+PONG")
 	require.Eventually(t, "an unused budget", func() bool { return s.requests.used() == 0 })
 }
+
+func TestConnectionsFollowTotal(t *testing.T) {
+	const fitting = 4
+	events := make(chan Event, 10)
+	s, _ := startPort(t, func(c *Config) {
+		c.Settings.Core.TotalBytes = fitting * idleConnectionBytes
+		collectEvents(events)(c)
+	})
+	s.ShareMemory(1, 0) // as for an index
+	for range fitting {
+		dial(t, s).expect("PING", "+PONG")
+	}
+	dial(t, s).want("-ERR max number of clients reached")
+	wantClosed(t, events, reasonMemoryLimit)
+	s.ShareMemory(2*fitting*idleConnectionBytes, 0)
+	dial(t, s).expect("PING", "+PONG")
+}
+
+// Each kind of request stays incomplete, or waits for the overdraft. No client then holds more than a few allowances.
+func TestExemptionsFollowTotal(t *testing.T) {
+	const clients, length = 16, 100_000
+	for name, request := range map[string]string{
+		"value":       fmt.Sprintf("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n%s", 2*length, strings.Repeat("v", length)),
+		"transaction": "MULTI\r\n" + strings.Repeat("SET k "+strings.Repeat("v", 1000)+"\r\n", length/1000),
+		"keys":        "DEL" + strings.Repeat(" k", 500) + "\r\n",
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, _ := startPort(t, func(c *Config) {
+				c.Settings.Core.TotalBytes, c.Settings.RequestBytes = clients*allowanceShare*minAllowance, 64<<10
+			})
+			other := &openAccount(&s.requests, 1<<20).requestAccount
+			require.Equal(t, s.requests.mayRead(other, nextInput{}), true)
+			var crowd []*testClient
+			for range clients {
+				crowd = append(crowd, dial(t, s))
+			}
+			require.Eventually(t, "all connections", func() bool { return s.ConnCount() == clients })
+			for _, k := range crowd {
+				k.send(request)
+			}
+			for _, c := range s.connections() {
+				require.Eventually(t, "the backpressure", c.throttled.Load)
+				c.mu.Lock()
+				held := c.mu.session.HeldBytes()
+				if in := c.mu.spooled; in != nil {
+					held += in.bytes
+				}
+				c.mu.Unlock()
+				if held > 6*minAllowance {
+					t.Errorf("a client holds %d bytes", held)
+				}
+			}
+		})
+	}
+}

@@ -322,7 +322,7 @@ func (m *model) disturb() {
 		k.conn.stop()
 	case n < 6 && m.seed%5 == 0:
 		m.limitRaised = true
-		m.server.ShareMemory(1<<30, int64(m.pick(-1<<20, 0, 1<<20)))
+		m.server.ShareMemory(int64(m.pick(1<<18, 1<<20, 1<<30)), int64(m.pick(-1<<20, 0, 1<<20)))
 	case n < 12 && m.seed%4 < 2:
 		(*host)(m.server).Pause(time.Hour.Milliseconds(), n%2 == 0)
 	case n < 15:

@@ -65,6 +65,7 @@ func (s *Server) withBroker(f func(*pubsub.Broker)) {
 	h.notifyFlags.Store(uint32(flags))
 	h.notifyExpired.Store(b.WantsExpiredKeys())
 	h.checks.Store(uint32(checks))
+	s.memory.subscriptions.Store(int64(b.SubscriptionMemory()))
 	if next := b.NextExpiry(); next != h.mu.at {
 		h.mu.at = next
 		if next == math.MaxInt64 {

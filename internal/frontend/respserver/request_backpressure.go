@@ -7,7 +7,8 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
-// exemptBytes is how much memory any connection may hold, regardless of the budgets.
+// exemptBytes is how much memory any connection may hold, regardless of the budgets. For requests, its allowance
+// may lower that.
 const exemptBytes = 16 << 10
 
 // requestBudget applies backpressure to requests. It limits the bytes received and not yet replied to, over
@@ -204,12 +205,13 @@ func (b *requestBudget) hasRoomLocked(bytes int64) bool {
 	return b.mu.used+bytes <= b.mu.limit-b.mu.limit/spoolingShare
 }
 
-// mayHoldForSpool reports whether a connection may add to that many bytes that the spool has yet to write.
-func (b *requestBudget) mayHoldForSpool(bytes int64) bool {
+// mayHoldForSpool reports whether a connection may add to that many bytes that the spool has yet to write. It
+// always may up to exempt bytes.
+func (b *requestBudget) mayHoldForSpool(bytes, exempt int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	limit := b.configured / spoolingShare
-	return bytes <= exemptBytes || bytes < limit/spoolingShare && b.mu.spooling < limit
+	return bytes <= exempt || bytes < limit/spoolingShare && b.mu.spooling < limit
 }
 
 func (b *requestBudget) lendOverdraftLocked(a *requestAccount) {
@@ -279,7 +281,7 @@ func (c *Conn) chargeRequestsLocked() {
 	var now requestUsage
 	s, queued := c.mu.session, c.countTransactionBytesLocked()
 	held := s.HeldBytes() - s.TransactionBytes() + queued
-	isCharged := held > exemptBytes || s.CountBytesToAdmit() > 0 // less is not worth the budget's lock
+	isCharged := held > c.server.memory.capExemption(exemptBytes) || s.CountBytesToAdmit() > 0 // less is not worth the budget's lock
 	if isCharged && !c.mu.detached {
 		now = requestUsage{bytes: int64(held), commands: s.CommandsReceived()}
 		now.busy = s.CommandBytes() > 0 || queued > 0

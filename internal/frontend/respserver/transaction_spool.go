@@ -96,6 +96,7 @@ func (c *Conn) planAdmissionLocked() move {
 }
 
 func (c *Conn) loadTransaction(tx *spooledTransaction) {
+	c.server.cfg.Limits.Heap.MakeRoom(tx.queue.Usage().Disk)
 	chunks, err := tx.takeChunks()
 	c.mu.Lock()
 	defer c.mu.Unlock()

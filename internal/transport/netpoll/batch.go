@@ -1,7 +1,9 @@
 package netpoll
 
 import (
+	"cmp"
 	"slices"
+	"sync/atomic"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
 )
@@ -21,6 +23,7 @@ const (
 type Batch struct {
 	Inputs    []step.Input
 	maxInputs int
+	maxRead   atomic.Int64 // bytes; see Loop.LimitReads
 	buf       [batchBytes]byte
 	used      int
 	plaintext []byte // data decrypted from TLS sockets
@@ -79,7 +82,7 @@ func (l *Loop) serveGroup(t *Batch, queue []*Socket) (served int) {
 	var space [maxGroup]rawRead
 	reads := space[:len(group)]
 	for i, s := range group {
-		reads[i].bytes = t.reserve(s.predictBytes())
+		reads[i].bytes = t.reserve(t.predictBytes(s))
 	}
 	l.readTogether(group, reads)
 	for i, s := range group {
@@ -92,7 +95,7 @@ func (l *Loop) serveGroup(t *Batch, queue []*Socket) (served int) {
 func (t *Batch) countFitting(queue []*Socket) int {
 	bytes, inputs := t.used, len(t.Inputs)
 	for i, s := range queue {
-		bytes += s.predictBytes()
+		bytes += t.predictBytes(s)
 		if i == maxGroup || t.isFull(bytes, inputs) {
 			return i
 		}
@@ -102,12 +105,18 @@ func (t *Batch) countFitting(queue []*Socket) int {
 }
 
 // predictBytes returns the space for the socket's read within a group. Any more data is read in its next turn.
-func (s *Socket) predictBytes() int {
+func (t *Batch) predictBytes(s *Socket) int {
 	if s.reported != readable {
 		return 0
 	}
-	return max(2*s.lastBytes, 256)
+	return t.limitRead(max(2*s.lastBytes, 256))
 }
+
+// LimitReads sets the most bytes that the loop reads from a socket in one turn, which a handler may have to keep. 0
+// means no limit. Any goroutine may call it.
+func (l *Loop) LimitReads(bytes int) { l.batch.maxRead.Store(int64(bytes)) }
+
+func (t *Batch) limitRead(bytes int) int { return min(bytes, cmp.Or(int(t.maxRead.Load()), bytes)) }
 
 // rawRead is the buffer for a read below TLS, and then its result.
 type rawRead struct {
@@ -119,7 +128,7 @@ func (t *Batch) readAlone(s *Socket) rawRead {
 	if s.reported != readable {
 		return rawRead{}
 	}
-	n, err := s.readRaw(t.buf[t.used : t.used+readBytes])
+	n, err := s.readRaw(t.buf[t.used : t.used+t.limitRead(readBytes)])
 	return rawRead{t.reserve(n), err}
 }
 

@@ -13,11 +13,13 @@ type keyMemory struct {
 	plan     memoryPlan
 	excess   int64        // bytes that raised budgets of the router take from it
 	archiver int64        // bytes that the archiver may use, or 0
+	clients  int64        // bytes of the router's total for connections, subscriptions and their state
+	pinned   atomic.Int64 // bytes that those use
 	used     atomic.Int64 // bytes of all servers' keys
 }
 
 func newKeyMemory(s *config.Standalone) *keyMemory {
-	k := &keyMemory{plan: memoryPlan(s.Memory), excess: coord.CountExcessBytes(&s.Core)}
+	k := &keyMemory{plan: memoryPlan(s.Memory), excess: coord.CountExcessBytes(&s.Core), clients: s.Core.TotalBytes / 4 * 3}
 	if s.Archive != "" {
 		k.archiver = k.plan.archiverBytes()
 	}
@@ -27,7 +29,13 @@ func newKeyMemory(s *config.Standalone) *keyMemory {
 // countChildBytes returns the memory that the indexer and the archiver may use.
 func (k *keyMemory) countChildBytes() int64 { return indexerMemory.Load() + k.archiver }
 
-// countSpareBytes implements router.Config.SpareMemory.
+// exchangeWithRouter implements router.Config.SpareMemory.
+func (k *keyMemory) exchangeWithRouter(pinnedBytes int64) (spareBytes int64) {
+	k.pinned.Store(pinnedBytes)
+	return k.countSpareBytes()
+}
+
+// countSpareBytes returns the memory that the router may borrow.
 func (k *keyMemory) countSpareBytes() int64 {
 	return lendBytes(k.plan.keyBytes(k.excess) - k.archiver - k.used.Load())
 }
@@ -39,8 +47,9 @@ func (k *keyMemory) newShare(guaranteed int64, count int) quota.Share {
 		k.used.Add(keyBytes - reported)
 		reported = keyBytes
 		children := k.countChildBytes()
+		borrowed := max(0, k.pinned.Load()-k.clients) // unlike a transaction, clients may never return it
 		return quota.Room{
-			Keys:  splitKeyBytes(max(guaranteed, k.plan.keyBytes(k.excess+children)), count),
+			Keys:  splitKeyBytes(max(guaranteed, k.plan.keyBytes(k.excess+children+borrowed)), count),
 			Cache: k.plan.cacheRoom(liveHeap.Load(), children) / int64(count),
 		}
 	}

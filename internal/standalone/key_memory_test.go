@@ -9,6 +9,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/ops/config"
+	"github.com/distributedstorage/ds/internal/router/journal"
+	"github.com/distributedstorage/ds/internal/server/store/valuelog"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -34,6 +36,17 @@ func TestKeysGetWhatOthersLeave(t *testing.T) {
 	}
 }
 
+func TestClientsTakeWhatTheyBorrowFromKeys(t *testing.T) {
+	var s config.Standalone
+	s.Memory, s.Core.TotalBytes = 256<<20, 80<<20
+	k := newKeyMemory(&s)
+	share := k.newShare(k.plan.usualKeyBytes(), 1)
+	for pinned, keys := range map[int64]int64{0: 116, 60: 116, 80: 96, 138: 64} { // in MiB
+		k.exchangeWithRouter(pinned << 20)
+		require.Equal(t, share(0).Keys>>20, keys)
+	}
+}
+
 func TestArchiverTakesFromKeysLoanAndCaches(t *testing.T) {
 	liveHeap.Store(0)
 	for _, c := range []struct{ memory, keys, loan, cache int64 }{ // in MiB
@@ -50,6 +63,23 @@ func TestArchiverTakesFromKeysLoanAndCaches(t *testing.T) {
 		require.Equal(t, room.Cache>>20, c.cache)
 		require.Equal(t, k.countSpareBytes()>>20, c.loan)
 	}
+}
+
+// The server's volume is locked, so the start ends where it would load the keys.
+func TestLongLogIsReplayedBeforeKeysAreLoaded(t *testing.T) {
+	v := sampleVolume{t, t.TempDir()}
+	settings, value := v.parse(), strings.Repeat("v", 3<<20)
+	settings.Memory, settings.Core.TableBudget = 64<<20, 128<<20 // the memtable takes the transaction, and is not flushed
+	measureLog := func() int64 { return journal.MeasureLongestLog(filepath.Join(v.dir, config.RouterDir)) }
+	require.NoError(t, v.runWith(settings, func(s sampleSession) { s.call("MSET", "a", value, "b", value) }))
+	require.Equal(t, measureLog() >= int64(2*len(value)), true)
+
+	locked, err := valuelog.Open(v.glob("server-0")[0], valuelog.Options{Synchronous: true})
+	require.NoError(t, err)
+	require.ErrorContains(t, v.runWith(settings, func(sampleSession) {}), "another process")
+	require.NoError(t, locked.Close())
+	require.Equal(t, measureLog() < int64(len(value)), true)
+	require.NoError(t, v.runWith(settings, func(s sampleSession) { s.call("EVAL", "assert(#redis.call('GET', 'b') == 3 * 2^20)", "0") }))
 }
 
 // TestKeysTakeTheLoanBack runs a script of 40 MB in a store of 144 MiB, before and after long keys fill it.

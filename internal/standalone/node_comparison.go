@@ -209,13 +209,13 @@ func (s *Store) checkJournal(j *journal.Journal) error {
 	return c.findMismatch(j.Identity())
 }
 
-// startRouter starts the router, unless that would drop a part of its journal. An error that damage has
+// useJournal calls open, unless that would drop a part of the router's journal. An error that damage has
 // caused names the remedy.
-func (s *Store) startRouter(ctx context.Context) error {
+func (s *Store) useJournal(ctx context.Context, open func() error) error {
 	dir := filepath.Join(s.settings.Data, config.RouterDir)
 	err := journal.CheckLogs(dir)
 	if err == nil {
-		err = s.Start(ctx)
+		err = open()
 	}
 	if err == nil || ctx.Err() != nil {
 		return err

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -23,6 +25,18 @@ var ErrDamaged = errors.New("its files are damaged")
 
 // CheckLogs detects the damage that Open would take for a torn write, and so make permanent.
 func CheckLogs(dir string) error { return wrapDamage(dir, pebblefile.CheckLogs(dir)) }
+
+// MeasureLongestLog returns the bytes of the longest WAL, or 0 if none can be listed.
+func MeasureLongestLog(dir string) (bytes int64) {
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		info, err := e.Info()
+		if err == nil && strings.HasSuffix(e.Name(), ".log") {
+			bytes = max(bytes, info.Size())
+		}
+	}
+	return bytes
+}
 
 // HasTwoRuns reports whether a directory has the files of two openings of a journal, as after a copy over another.
 func HasTwoRuns(dir string) bool { return pebblefile.HasTwoRuns(dir) }

@@ -28,9 +28,15 @@ type dumpGuard struct {
 }
 
 // guardLastBytes is for a dump that was asked for. That dump is tried however full the disk is, and is ended only when
-// the disk is all but full. If memory runs out, the kernel kills the dump's process first.
+// the disk is all but full. If memory runs out, the kernel kills the dump's process first. Where it would kill the
+// store too, the dump leaves a reserve.
 func guardLastBytes(dir string) dumpGuard {
-	return dumpGuard{dir: dir, diskBytes: min(4<<20, int64(measureDisk(dir).AvailBytes)/16)}
+	g := dumpGuard{dir: dir, diskBytes: min(4<<20, int64(measureDisk(dir).AvailBytes)/16)}
+	memory, _ := hostfs.ReadContainerMemory()
+	if memory.KillsAll {
+		g.memoryReserves = 1
+	}
+	return g
 }
 
 // guardClients is for an automatic dump, which clients must not notice. With less free space than half of the bytes

@@ -7,8 +7,12 @@ import (
 
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/standalone"
+	"github.com/distributedstorage/ds/internal/sys/heaproom"
 	"github.com/distributedstorage/ds/internal/sys/idlegc"
 )
+
+// minMemoryForHugePages is the limit from which the margin is large enough for the memory that huge pages waste.
+const minMemoryForHugePages = 1 << 30
 
 // Serve prepares the process' memory and log, and runs a store in it.
 func Serve(ctx context.Context, settings config.Standalone, started func(context.Context, *standalone.Store) error) error {
@@ -20,6 +24,9 @@ func Serve(ctx context.Context, settings config.Standalone, started func(context
 	}
 	// The servers' value caches, up to a third, are outside the heap.
 	_, _ = memlimit.Set(memlimit.WithProvider(processMemory), memlimit.WithRatio(0.55))
+	if settings.Memory < minMemoryForHugePages {
+		heaproom.DisableHugePages()
+	}
 	go idlegc.Run(ctx)
 	log := settings.Logging.Logger()
 	defer log.Sync()

@@ -1,3 +1,5 @@
-// Package heaproom frees garbage before an allocation that is large for the memory limit. The Go runtime starts a
-// collection only after the allocation, and the kernel may kill the process before that has ended.
+// Package heaproom keeps a process within a tight memory limit.
+//
+// Make frees garbage before an allocation that is large for that limit. The Go runtime starts a collection only after
+// the allocation, and the kernel may kill the process before that has ended.
 package heaproom

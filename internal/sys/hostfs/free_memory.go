@@ -11,6 +11,8 @@ import (
 type ContainerMemory struct {
 	Limit int64
 	Free  int64 // includes the page cache, which the kernel can reclaim
+	// KillsAll means that the kernel ends all processes when the memory runs out, as in Kubernetes with cgroup v2.
+	KillsAll bool
 }
 
 // ReadContainerMemory returns false outside a container with a memory limit.
@@ -37,6 +39,8 @@ func readCgroupMemory(root string) (m ContainerMemory, limited bool) {
 		for _, field := range version.fields {
 			m.Free -= parseStat(stats, field)
 		}
+		group, _ := os.ReadFile(filepath.Join(root, "memory.oom.group"))
+		m.KillsAll = bytes.HasPrefix(group, []byte("1"))
 		return m, true
 	}
 	return ContainerMemory{}, false

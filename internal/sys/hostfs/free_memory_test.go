@@ -14,10 +14,11 @@ func TestReadCgroupMemory(t *testing.T) {
 		files map[string]string
 		want  ContainerMemory
 	}{
-		{map[string]string{"memory.max": "100\n", "memory.stat": v2}, ContainerMemory{100, 33}},
+		{map[string]string{"memory.max": "100\n", "memory.stat": v2}, ContainerMemory{100, 33, false}},
+		{map[string]string{"memory.max": "100\n", "memory.stat": v2, "memory.oom.group": "1\n"}, ContainerMemory{100, 33, true}},
 		{map[string]string{"memory.max": "max\n", "memory.stat": v2}, ContainerMemory{}},
 		{map[string]string{"memory.stat": v2}, ContainerMemory{}},
-		{map[string]string{"memory/memory.limit_in_bytes": "100\n", "memory/memory.stat": v1}, ContainerMemory{100, 35}},
+		{map[string]string{"memory/memory.limit_in_bytes": "100\n", "memory/memory.stat": v1}, ContainerMemory{100, 35, false}},
 		{map[string]string{"memory/memory.limit_in_bytes": "9223372036854771712\n", "memory/memory.stat": v1}, ContainerMemory{}},
 	} {
 		root, files := t.TempDir(), fstest.MapFS{}

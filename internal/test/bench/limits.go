@@ -25,6 +25,7 @@ func measureLimits(ctx context.Context, args []string) error {
 	states := f.String("states", "*", "`patterns` that select empty, full or both")
 	rows := f.String("rows", "*", "`patterns` that select rows, such as del,multi*")
 	dsctl := f.String("dsctl", "", "mount this static `binary` into the image, in place of its own")
+	base := f.String("base", "", "also measure this earlier static `binary`, and fail if it completes more than the store")
 	if err := parseFlags(f, args); err != nil {
 		return err
 	}
@@ -32,6 +33,7 @@ func measureLimits(ctx context.Context, args []string) error {
 		return slices.DeleteFunc(names, func(name string) bool { return !matchesAny(patterns, name) })
 	}
 	plan := limits.Plan{
+		Base:   *base,
 		States: selectNames(*states, limits.Empty, limits.Full),
 		Rows:   slices.DeleteFunc(slices.Clone(limits.Rows), func(r limits.Row) bool { return !matchesAny(*rows, r.Name) }),
 	}
@@ -39,6 +41,9 @@ func measureLimits(ctx context.Context, args []string) error {
 		mib, err := strconv.Atoi(size)
 		if err != nil || mib < 0 {
 			return fmt.Errorf("-sizes: %q is not a number of MiB", size)
+		}
+		if *base != "" {
+			plan.Containers = append(plan.Containers, testbed.StandaloneConfig{MiB: mib, Dsctl: *base})
 		}
 		for _, party := range selectNames(*parties, "store", "redis") {
 			plan.Containers = append(plan.Containers, testbed.StandaloneConfig{MiB: mib, Dsctl: *dsctl, Redis: party == "redis"})

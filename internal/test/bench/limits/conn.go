@@ -22,6 +22,7 @@ type conn struct {
 	socket  net.Conn
 	out     *bufio.Writer // it keeps its first error for Flush
 	in      *bufio.Reader
+	number  int // among concurrent clients
 	pending int // commands whose replies are unread
 }
 
@@ -32,8 +33,9 @@ func withConn(ctx context.Context, address string, use func(*conn) error) error 
 		return err
 	}
 	defer socket.Close()
+	_ = socket.(*net.TCPConn).SetLinger(0) // or closed connections would use up the local ports
 	defer context.AfterFunc(ctx, func() { socket.Close() })()
-	return use(&conn{socket: socket, out: bufio.NewWriterSize(socket, 256<<10), in: bufio.NewReaderSize(socket, 256<<10)})
+	return use(&conn{socket: socket, out: bufio.NewWriterSize(socket, 64<<10), in: bufio.NewReaderSize(socket, 64<<10)})
 }
 
 // begin writes the words of a command, which has that many more arguments.

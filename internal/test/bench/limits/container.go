@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -18,6 +20,7 @@ import (
 type container struct {
 	*testbed.Standalone
 	config  testbed.StandaloneConfig
+	isPeer  bool // it is Redis or the base, for which a kill is only a limit
 	keys    int  // that fill it; 0 if it is empty
 	changed int  // how many of those the last request has changed
 	stamps  int  // that have been used
@@ -25,18 +28,18 @@ type container struct {
 }
 
 // withContainer calls use with a new container.
-func withContainer(ctx context.Context, config testbed.StandaloneConfig, use func(*container) error) error {
+func withContainer(ctx context.Context, config testbed.StandaloneConfig, isPeer bool, use func(*container) error) error {
 	s, err := testbed.NewStandalone(ctx, config)
 	if err != nil {
 		return err
 	}
-	err = use(&container{Standalone: s, config: config, down: true})
+	err = use(&container{Standalone: s, config: config, isPeer: isPeer, down: true})
 	return errors.Join(err, s.Destroy(ctx))
 }
 
 func (b *container) isLimit(err error) bool {
-	if b.config.Redis {
-		return isLimitOfRedis(err)
+	if b.isPeer {
+		return isLimitOfPeer(err)
 	}
 	return isRefusal(err)
 }
@@ -78,6 +81,9 @@ func (b *container) measureRow(ctx context.Context, r Row) limit {
 		most = min(most, b.config.MiB)
 	}
 	l := findLimit(listAmounts(r.least, most), func(n int) error { return b.tryRequest(ctx, r, n, n) }, b.isLimit)
+	if b.isPeer {
+		return l
+	}
 	return exceedLimit(l, most, func(n int) error { return b.tryRequest(ctx, r, n, r.least) })
 }
 
@@ -101,6 +107,8 @@ func (b *container) runStream(ctx context.Context, stream func(*conn, int), most
 func (b *container) tryRequest(ctx context.Context, r Row, n, keys int) error {
 	if r.fill == nil {
 		keys = 0
+	} else if r.clients != nil {
+		keys = sharedKeys
 	}
 	if err := b.resetKeys(ctx, r, keys); err != nil {
 		return err
@@ -111,11 +119,21 @@ func (b *container) tryRequest(ctx context.Context, r Row, n, keys int) error {
 	}
 	b.stamps++
 	refused := b.run(ctx, func(c *conn) error {
-		b.changed = r.send(c, n, fmt.Sprintf("%050d", b.stamps))
+		stamp := fmt.Sprintf("%050d", b.stamps)
+		if r.clients != nil {
+			return b.sendConcurrently(r, n, stamp)
+		}
+		b.changed = r.send(c, n, stamp)
 		return c.finish()
 	})
 	if refused != nil && !isRefusal(refused) {
 		return refused
+	}
+	if r.crashes && refused == nil && !b.config.Redis { // which would lose the write
+		b.down = true
+		if err := b.runCommand(ctx, "PING"); err != nil {
+			return err
+		}
 	}
 	after, err := b.sampleKeys(ctx, n)
 	switch same := slices.Equal(before, after); {
@@ -125,12 +143,34 @@ func (b *container) tryRequest(ctx context.Context, r Row, n, keys int) error {
 		return errors.New("accepted, but nothing has changed")
 	case refused == nil:
 		return nil
-	case !same && !r.notAtomic:
+	case !same && !r.notAtomic && r.clients == nil:
 		return fmt.Errorf("refused (%v), but %q became %q", refused, before, after)
 	case same:
 		b.changed = 0
 	}
 	return refused
+}
+
+// sendConcurrently sends the row's request from all its clients. It returns a refusal only if no connection broke.
+func (b *container) sendConcurrently(r Row, n int, stamp string) error {
+	clients := r.clients(n)
+	changed, errs := make([]int, clients), make([]error, clients)
+	var running sync.WaitGroup
+	for i := range clients {
+		running.Go(func() {
+			errs[i] = withConn(b.Running, b.Clients, func(c *conn) error {
+				c.number = i
+				changed[i] = r.send(c, n, stamp)
+				return c.finish()
+			})
+		})
+	}
+	running.Wait()
+	b.changed = slices.Max(changed)
+	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil && !isRefusal(err) }); i >= 0 {
+		return errs[i]
+	}
+	return cmp.Or(errs...)
 }
 
 // resetKeys undoes the last request. An empty container then gets that many keys.
@@ -199,10 +239,14 @@ func (b *container) sampleKeys(ctx context.Context, n int) (sample []string, err
 	return sample, err
 }
 
-// fillWithKeys writes keys until that fails, and then makes room for the keys of a list or of a long value.
-func (b *container) fillWithKeys(ctx context.Context) limit {
-	l := b.measureRow(ctx, keysRow)
-	if !b.isLimit(l.err) {
+// tombstoneLifetime is the time after which the base has freed the memory of deleted keys.
+const tombstoneLifetime = 20 * time.Second
+
+// fillWithKeys writes keys until that fails or most is reached, and then makes room for the keys of a list or of a
+// long value.
+func (b *container) fillWithKeys(ctx context.Context, most int) limit {
+	l := b.runStream(ctx, keysRow.stream, most)
+	if l.err != nil && !b.isLimit(l.err) {
 		return l
 	}
 	var err error
@@ -214,6 +258,9 @@ func (b *container) fillWithKeys(ctx context.Context) limit {
 	} else {
 		b.keys = l.reached * 95 / 100 / batchSize * batchSize
 		err = b.runStream(ctx, func(c *conn, i int) { sendKeys(c, "DEL", b.keys+i, batchSize) }, l.failed-b.keys).err
+		if b.isPeer {
+			load.Sleep(ctx, tombstoneLifetime)
+		}
 	}
 	if err != nil {
 		l.err = fmt.Errorf("making room: %v", err)

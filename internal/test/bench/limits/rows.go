@@ -15,6 +15,9 @@ type Row struct {
 	inMB        bool // the amounts are megabytes, and end at the memory limit
 	notAtomic   bool // a part of a refused request may have run
 	onlyEmpty   bool // its keys do not fit into a full container
+	crashes     bool // the container is killed after the reply
+	// clients, unless it is nil, returns how many connections call send at once for the amount n.
+	clients func(n int) int
 
 	// fill, unless it is nil, is the stream that first gives an empty container the keys for a request.
 	fill func(c *conn, first int)
@@ -31,6 +34,8 @@ const (
 	mb        = 1_000_000
 	pageBytes = 10_000
 	jobBytes  = 1000
+	// sharedKeys is the number of keys that concurrent clients read.
+	sharedKeys = 10_000
 	// missingKeys is the number from which no key is ever written.
 	missingKeys = 1e9
 )
@@ -54,6 +59,16 @@ var Rows = []Row{
 	{Name: "subscriptions", title: "Subscriptions", least: 30_000, most: 1e6, send: sendSubscriptions},
 	{Name: "script-lines", title: "Lines of a script", least: 1000, most: 100_000, send: sendLongScript},
 	{Name: "pipeline", title: "Commands in a plain pipeline", least: 30_000, most: 2e6, notAtomic: true, send: sendGets},
+	{Name: "clients-mset", title: "Clients, each with an `MSET` of 800 keys", least: 500, most: 1000, clients: asMany, send: sendOwnPairs},
+	{Name: "clients-multi", title: "Clients, each with a `MULTI` of 1 MB", least: 300, most: 600, clients: asMany, send: sendSharedPages},
+	{Name: "clients-value", title: "Clients, each with a value of 2 MB", least: 150, most: 300, clients: asMany, send: sendSharedValue},
+	{Name: "clients-mget", title: "Clients, each with an `MGET` of 10,000 keys", least: 100, most: 200, clients: asMany, fill: streamKeys, send: sendSharedMget},
+	{Name: "clients-pipeline", title: "Clients, each with a pipeline of 1,000 `SET`s", least: 1000, most: 2000, clients: asMany, send: sendShortPipeline},
+	{Name: "clients-idle", title: "Connections", least: 4000, most: 8000, clients: asMany, send: sendPause},
+	{Name: "four-multis", title: "Bytes that each of four `MULTI`s writes", least: 4, most: 256, inMB: true, clients: four, send: sendPages},
+	{Name: "four-msets", title: "Keys in each of four `MSET`s", least: 10_000, most: 500_000, clients: four, send: sendMset},
+	{Name: "crash", title: "Bytes of a `MULTI` before a kill and a restart", least: 4, most: 512, inMB: true, crashes: true, send: sendPages},
+	{Name: "save", title: "`SAVE`s", least: 1, most: 1, send: sendSave},
 	{Name: "tracking", title: "Keys read with client tracking", most: 1_200_000, stream: streamTrackedReads},
 	{Name: "scripts", title: "Unique scripts", most: 100_000, stream: streamScripts},
 	keysRow,
@@ -170,6 +185,11 @@ func sendListing(c *conn, _ int, _ string) int {
 	return 0
 }
 
+func sendSave(c *conn, _ int, _ string) int {
+	c.begin(0, "SAVE")
+	return 0
+}
+
 func sendWatch(c *conn, n int, _ string) int {
 	sendKeys(c, "WATCH", 0, n)
 	return 0
@@ -209,6 +229,37 @@ func sendGets(c *conn, n int, stamp string) int {
 		c.begin(0, "GET", key)
 	}
 	return 1
+}
+
+func asMany(n int) int { return n }
+
+func four(int) int { return 4 }
+
+// sendOwnPairs writes one of 100 ranges of keys, which any container holds.
+func sendOwnPairs(c *conn, _ int, stamp string) int {
+	const keys, ranges = 800, 100
+	sendPairs(c, c.number%ranges*keys, keys, stamp)
+	return ranges * keys
+}
+
+func sendSharedPages(c *conn, _ int, stamp string) int { return sendPages(c, 1, stamp) }
+
+func sendSharedValue(c *conn, _ int, stamp string) int { return sendValue(c, 2, stamp) }
+
+func sendSharedMget(c *conn, _ int, stamp string) int { return sendMget(c, sharedKeys, stamp) }
+
+func sendShortPipeline(c *conn, _ int, stamp string) int {
+	const commands = 1000
+	for i := range commands {
+		c.begin(0, "SET", formatKey(i), stamp)
+	}
+	return commands
+}
+
+// sendPause keeps a connection open while the others connect.
+func sendPause(c *conn, _ int, _ string) int {
+	c.begin(0, "BLPOP", formatKey(missingKeys), "3")
+	return 0
 }
 
 func streamTrackedReads(c *conn, first int) {

@@ -24,6 +24,16 @@ type Plan struct {
 	Containers []testbed.StandaloneConfig
 	States     []string
 	Rows       []Row
+	// Base, unless it is empty, is the Dsctl of the containers whose limits the store must reach. Each precedes the
+	// store's container of its size, which then gets no more keys than it.
+	Base string
+}
+
+func (p Plan) isBase(c testbed.StandaloneConfig) bool { return p.Base != "" && c.Dsctl == p.Base }
+
+// findBase returns the container that c is compared with, if there is one.
+func (p Plan) findBase(c testbed.StandaloneConfig) (base testbed.StandaloneConfig, compares bool) {
+	return testbed.StandaloneConfig{MiB: c.MiB, Dsctl: p.Base}, p.Base != "" && !p.isBase(c) && !c.Redis
 }
 
 // cell is a place in the tables.
@@ -37,13 +47,14 @@ type runner struct {
 	Plan
 	progress io.Writer
 	cells    map[cell]string
+	reached  map[cell]int
 	failures error
 }
 
 // Run reports each limit to progress, and then prints the tables. It fails if the store is killed or hangs, or if
 // refused work has changed a key.
 func (p Plan) Run(ctx context.Context, progress, tables io.Writer) (err error) {
-	r := &runner{Plan: p, progress: progress, cells: map[cell]string{}}
+	r := &runner{Plan: p, progress: progress, cells: map[cell]string{}, reached: map[cell]int{}}
 	for _, config := range p.Containers {
 		if err = r.measureStates(ctx, config); err != nil {
 			break
@@ -66,13 +77,18 @@ func (r *runner) measureStates(ctx context.Context, config testbed.StandaloneCon
 		}
 		return ctx.Err()
 	}
-	err := withContainer(ctx, config, func(b *container) error { return measureWork(b, Empty) })
+	isPeer := config.Redis || r.isBase(config)
+	err := withContainer(ctx, config, isPeer, func(b *container) error { return measureWork(b, Empty) })
 	needsFill := slices.Contains(r.States, Full) || len(work) < len(r.Rows)
 	if err != nil || !needsFill || config.MiB == 0 {
 		return err
 	}
-	return withContainer(ctx, config, func(b *container) error {
-		if !r.record(ctx, b, Empty, keysRow, func() limit { return b.fillWithKeys(ctx) }) {
+	mostKeys := keysRow.most
+	if base, compares := r.findBase(config); compares {
+		mostKeys = r.reached[cell{base, Empty, keysRow.Name}]
+	}
+	return withContainer(ctx, config, isPeer, func(b *container) error {
+		if !r.record(ctx, b, Empty, keysRow, func() limit { return b.fillWithKeys(ctx, mostKeys) }) {
 			return ctx.Err()
 		}
 		return measureWork(b, Full)
@@ -86,7 +102,7 @@ func (r *runner) record(ctx context.Context, b *container, state string, row Row
 	if ctx.Err() != nil {
 		return false
 	}
-	place := fmt.Sprintf("%s, %s, %s", nameContainer(b.config), state, row.Name)
+	place := fmt.Sprintf("%s, %s, %s", r.nameContainer(b.config), state, row.Name)
 	text, end := row.formatAmount(l.reached), ""
 	if l.err == nil {
 		text = "≥ " + text
@@ -99,7 +115,13 @@ func (r *runner) record(ctx context.Context, b *container, state string, row Row
 		r.failures = errors.Join(r.failures, errors.New(place+end))
 		end += "\n" + b.ReadLog(ctx, 3)
 	}
+	base, compares := r.findBase(b.config)
+	if least := r.reached[cell{base, state, row.Name}]; compares && l.reached < least {
+		text += ", BELOW BASE"
+		r.failures = errors.Join(r.failures, fmt.Errorf("%s: the base completes %s", place, row.formatAmount(least)))
+	}
 	r.cells[cell{b.config, state, row.Name}] = text
+	r.reached[cell{b.config, state, row.Name}] = l.reached
 	fmt.Fprintf(r.progress, "%s: %s (%.1f s)%s\n", place, text, time.Since(began).Seconds(), end)
 	return passed
 }
@@ -108,7 +130,7 @@ func (r *runner) record(ctx context.Context, b *container, state string, row Row
 func (r *runner) printTable(w io.Writer, state string) {
 	fmt.Fprintf(w, "\n| %s |", map[string]string{Empty: "Empty", Full: "Full of keys"}[state])
 	for _, config := range r.Containers {
-		fmt.Fprintf(w, " %s |", nameContainer(config))
+		fmt.Fprintf(w, " %s |", r.nameContainer(config))
 	}
 	fmt.Fprintf(w, "\n|---|%s\n", strings.Repeat("--:|", len(r.Containers)))
 	for _, row := range r.Rows {
@@ -123,7 +145,7 @@ func (r *runner) printTable(w io.Writer, state string) {
 	}
 }
 
-func nameContainer(c testbed.StandaloneConfig) string {
+func (p Plan) nameContainer(c testbed.StandaloneConfig) string {
 	name := fmt.Sprint(c.MiB, " MiB")
 	switch {
 	case c.MiB == 0:
@@ -131,8 +153,11 @@ func nameContainer(c testbed.StandaloneConfig) string {
 	case c.MiB%1024 == 0:
 		name = fmt.Sprint(c.MiB/1024, " GiB")
 	}
-	if c.Redis {
+	switch {
+	case c.Redis:
 		return "Redis, " + name
+	case p.isBase(c):
+		return "base, " + name
 	}
 	return name
 }

@@ -32,8 +32,8 @@ type limit struct {
 // isRefusal reports whether err is a refusal.
 func isRefusal(err error) bool { return errors.As(err, new(refusal)) }
 
-// isLimitOfRedis also accepts a kill.
-func isLimitOfRedis(err error) bool { return isRefusal(err) || errors.Is(err, testbed.ErrKilled) }
+// isLimitOfPeer also accepts a kill.
+func isLimitOfPeer(err error) bool { return isRefusal(err) || errors.Is(err, testbed.ErrKilled) }
 
 // findLimit doubles the amount until try fails. If isLimit accepts that error, it tries the amounts that the last
 // doubling has skipped.

@@ -19,7 +19,7 @@ func TestSearchFindsEveryLimitWithTwoFailures(t *testing.T) {
 			}
 			failures++
 			return testbed.ErrKilled
-		}, isLimitOfRedis)
+		}, isLimitOfPeer)
 		if l.reached != want || (l.err == nil) != (want == 512) || failures > 2 {
 			t.Errorf("limit of %d: got %+v after %d failures", want, l, failures)
 		}

@@ -1,0 +1,82 @@
+package heaproom
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// The ceiling leaves 1/marginShare of the memory limit to the kernel and the program's code. Of a small limit it
+	// leaves minMargin, or an eighth if that is less.
+	marginShare, minMargin = 16, 16 << 20
+	// Memory that stays above the ceiling is collected again once it has grown by 1/growthShare of the limit.
+	growthShare = 32
+	// checkInterval is too short for a process to allocate its margin.
+	checkInterval = 2 * time.Millisecond
+)
+
+// ceiling is the resident memory at which a process stops its work until the garbage is gone. The Go runtime's limit
+// is soft: once the collector has taken half of the CPU time, the heap may grow freely.
+type ceiling struct {
+	limit     int64 // bytes
+	measure   func() int64
+	collect   func()
+	origin    time.Time
+	nextCheck atomic.Int64 // a time.Duration since origin
+
+	mu struct {
+		sync.Mutex
+		live int64 // bytes that the latest collection has left, while the memory is above the ceiling
+	}
+}
+
+var processCeiling atomic.Pointer[ceiling]
+
+// SetLimit gives Enforce the bytes at which the process would be killed. It has no effect without Linux's /proc.
+func SetLimit(bytes int64) {
+	statm, err := os.Open("/proc/self/statm")
+	if err != nil {
+		return
+	}
+	measure := func() int64 { return measureAnonymous(statm) }
+	processCeiling.Store(&ceiling{limit: bytes, measure: measure, collect: debug.FreeOSMemory, origin: time.Now()})
+}
+
+// measureAnonymous returns the resident bytes that belong to no file, or 0 if they are unknown.
+func measureAnonymous(statm io.ReaderAt) int64 {
+	var text [128]byte
+	var size, resident, shared int64
+	n, _ := statm.ReadAt(text[:], 0) // it ends with io.EOF
+	if _, err := fmt.Sscan(string(text[:n]), &size, &resident, &shared); err != nil {
+		return 0
+	}
+	return (resident - shared) * int64(os.Getpagesize())
+}
+
+// Enforce waits for a garbage collection if the process is close to its limit. Call it often where work is accepted,
+// with no lock held.
+func Enforce() {
+	if c := processCeiling.Load(); c != nil && c.isDue() {
+		c.enforce()
+	}
+}
+
+func (c *ceiling) isDue() bool { return time.Since(c.origin) >= time.Duration(c.nextCheck.Load()) }
+
+func (c *ceiling) enforce() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch used := c.measure(); {
+	case used <= c.limit-min(max(minMargin, c.limit/marginShare), c.limit/8):
+		c.mu.live = 0
+	case used > c.mu.live+c.limit/growthShare:
+		c.collect()
+		c.mu.live = c.measure()
+	}
+	c.nextCheck.Store(int64(time.Since(c.origin) + checkInterval))
+}

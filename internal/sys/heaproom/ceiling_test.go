@@ -1,0 +1,35 @@
+package heaproom
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestCeilingCollectsOnlyGrowth(t *testing.T) {
+	var used, live int64
+	c := &ceiling{limit: 128 << 20, measure: func() int64 { return used << 20 }, collect: func() { used = live }}
+	for i, step := range []struct{ used, live, want int64 }{ // in MiB
+		{112, 50, 112},
+		{113, 50, 50},
+		{114, 113, 113},
+		{117, 50, 117}, // a collection for each step would stop a process whose memory is live
+		{118, 116, 116},
+		{100, 50, 100},
+		{113, 50, 50},
+	} {
+		used, live = step.used, step.live
+		c.enforce()
+		if used != step.want {
+			t.Errorf("step %d leaves %d MiB, want %d", i, used, step.want)
+		}
+	}
+}
+
+func TestMeasureAnonymous(t *testing.T) {
+	for text, pages := range map[string]int{"9000 700 200 5 0 80 0\n": 500, "": 0} {
+		if got := measureAnonymous(strings.NewReader(text)); got != int64(pages*os.Getpagesize()) {
+			t.Errorf("%q has %d bytes", text, got)
+		}
+	}
+}

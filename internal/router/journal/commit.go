@@ -132,36 +132,15 @@ func (j *Journal) applySegment(s *segment, durability *pebble.WriteOptions) erro
 	if err != nil {
 		return err
 	}
-	isHuge := uint64(batch.Len()) >= hugeBatchTables*j.memTable
+	isHuge := int64(batch.Len()) >= j.hugeBatch
 	if err := j.writeBatch(batch, durability); err != nil {
 		return err
 	}
 	if err := batch.Close(); err != nil || !isHuge { // before the next segment makes its copy
 		return err
 	}
-	return j.awaitFlush()
-}
-
-const (
-	// hugeBatchTables is the size, in memtables, from which a batch is large for the router's memory limit.
-	hugeBatchTables = 4
-	// maxFlushWait is less than any timeout that a slow commit could trigger.
-	maxFlushWait = time.Second
-)
-
-// awaitFlush delays the report of a huge batch. Pebble keeps the batch until it is flushed, but the report frees its
-// transaction's budget for the next one.
-func (j *Journal) awaitFlush() error {
-	flushed, err := j.db.AsyncFlush()
-	if err != nil {
-		return err
-	}
-	select {
-	case <-flushed:
-	case <-j.failed:
-	case <-time.After(maxFlushWait):
-	}
-	return nil
+	// Pebble keeps the batch until it is flushed, but the report frees its transaction's budget for the next one.
+	return j.db.Flush()
 }
 
 // takeProposal returns the segment's writes as a step for the raft log. Only that refers to its large values.

@@ -59,6 +59,7 @@ func TestCrashOfALargeStep(t *testing.T) {
 	s.set(4, "last", "x")
 	s.send(j)
 	until(4)
+	require.Equal(t, j.db.Metrics().Flush.Count > 0, true) // so the batch no longer takes memory
 	mu.Lock()
 	armed = false
 	reported := len(crashes)

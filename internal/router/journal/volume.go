@@ -21,13 +21,18 @@ type volume struct {
 	geometry  placement.Geometry
 	adopting  bool   // see resetGeometry
 	memTable  uint64 // bytes
+	hugeBatch int64  // bytes from which a batch is large for the router's memory limit
 	lock      *pebble.Lock
 	ballast   *ballastFS
 	abandoned int // openings that failed
 }
 
+// hugeBatchTables is volume.hugeBatch as a multiple of Options.MemTable, which is a share of the memory limit.
+const hugeBatchTables = 4
+
 func lockVolume(dir string, o Options) (*volume, error) {
 	v := &volume{dir: dir, fs: o.FS, geometry: o.Geometry, adopting: o.Adopt, memTable: clampMemTable(o.MemTable)}
+	v.hugeBatch = hugeBatchTables * max(o.MemTable, int64(v.memTable))
 	if v.fs == nil {
 		v.fs = hostfs.FS
 	}

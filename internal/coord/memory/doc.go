@@ -45,8 +45,8 @@
 //	               compiled script
 //	client state   a subscription, a watched key, a   nothing; a command that adds too much is refused
 //	               blocking command, a prefix, a name
-//	connections    a connection, a pinned script,     nothing; they only count in the total
-//	and code       a function library
+//	connections    a connection, a pinned script,     nothing; they count in the total, and a
+//	and code       a function library                 connection beyond it is refused
 //	indexer        the search process                 nothing; its share is set aside while it runs
 //
 // The budgets share one total (internal/coord/memory_total.go). The frontend's tables have shares of it

@@ -5,6 +5,7 @@ import (
 	"math"
 	"reflect"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/script"
 	"github.com/distributedstorage/ds/internal/kv"
 )
@@ -81,13 +82,16 @@ const (
 	fewArguments = 8
 )
 
-// skipIfTooLarge makes the parser discard an incomplete command that does not fit into the room.
-func (s *Session) skipIfTooLarge() {
+// skipIfTooLarge makes the parser discard the incomplete command at the start of b if it does not fit into the room.
+func (s *Session) skipIfTooLarge(b []byte) {
 	p := &s.parser
-	if p.state == atStart || p.skipping || p.argc <= fewArguments || p.limits.admitsAnySize() {
+	if len(p.args) == 0 || p.skipping || p.argc <= fewArguments || p.limits.admitsAnySize() {
 		return
 	}
 	if argumentBytes*p.argc+arrivingQuarters*p.total/4 > s.client.room.countWorkBytes() {
+		if command.EqualFold(b[p.args[0].from:p.args[0].to], "watch") {
+			s.dispatcher.handlers.transaction.tx.lacksWatch = true
+		}
 		p.skip(errNoRoom)
 		p.args = nil
 	}
@@ -183,4 +187,7 @@ func (s *Session) TrimBuffers(bytes int) {
 }
 
 // FitInput frees the input buffer's spare capacity, for a session that gets no input for a while.
-func (s *Session) FitInput() { s.input.fit() }
+func (s *Session) FitInput() {
+	s.input.fit()
+	s.forgetArguments() // a command that waits is parsed again
+}

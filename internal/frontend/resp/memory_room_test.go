@@ -203,7 +203,7 @@ func TestLongUnsubscribeIsNotCopied(t *testing.T) {
 
 // A client may send EXEC before it has read that its WATCH was refused.
 func TestRefusedWatchAbortsTheTransaction(t *testing.T) {
-	for _, room := range []Room{{State: 10_000}, {Transaction: 10_000}} {
+	for _, room := range []Room{{State: 10_000}, {Transaction: 10_000}, {Work: 10_000}} {
 		r := newRig(nil)
 		r.s.SetRoom(room)
 		transact := func() string {
@@ -211,10 +211,10 @@ func TestRefusedWatchAbortsTheTransaction(t *testing.T) {
 			r.call("SET", "k", "v")
 			return r.call("EXEC")
 		}
-		require.Equal(t, r.call(repeatWord("k", 100, "WATCH")...)[0], '-')
-		require.Equal(t, transact(), "-"+errExecAbort+"\r\n")
+		require.Equal(t, r.sendInPieces(repeatWord("k", 200, "WATCH")...)[0], '-')
+		require.Equal(t, transact(), "-"+errRefusedWatch+"\r\n")
 		require.Equal(t, transact(), "*1\r\n"+okReply)
-		r.call(repeatWord("k", 100, "WATCH")...)
+		r.sendInPieces(repeatWord("k", 200, "WATCH")...)
 		r.call("UNWATCH")
 		require.Equal(t, transact(), "*1\r\n"+okReply)
 	}
@@ -226,7 +226,7 @@ func TestFitInput(t *testing.T) {
 	r.feed(commands[:1000])
 	r.feed(commands[1000:31_000])
 	r.s.FitInput()
-	require.Equal(t, cap(r.s.input.buf) < 2000, true)
+	require.Equal(t, cap(r.s.input.buf)+cap(r.s.argv)+cap(r.s.dispatcher.handlers.keys.args.Value) < 2000, true)
 	r.feed(commands[31_000:])
 	require.Equal(t, r.takeOutput(), okReply+okReply)
 	require.Equal(t, r.call("STRLEN", "b"), ":30000\r\n")

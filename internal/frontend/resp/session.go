@@ -296,9 +296,12 @@ func (s *Session) parseBuffered() {
 	detached := s.input.detachLargeValues(s.requests.batch[before:])
 	released := s.input.releaseConsumed()
 	if detached || released {
-		s.argv, s.dispatcher.handlers.keys.args.Value = nil, nil // they point into the buffer
+		s.forgetArguments()
 	}
 }
+
+// forgetArguments drops the references to an input buffer that was replaced.
+func (s *Session) forgetArguments() { s.argv, s.dispatcher.handlers.keys.args.Value = nil, nil }
 
 // parse executes the commands in b and returns the number of bytes consumed.
 func (s *Session) parse(b []byte) int {
@@ -316,7 +319,7 @@ func (s *Session) parse(b []byte) int {
 		s.parser.maxString = s.client.countStringBytes()
 		result := s.parser.next(b[from:], s.client.authenticated)
 		if result == parseIncomplete {
-			s.skipIfTooLarge()
+			s.skipIfTooLarge(b[from:])
 			return from + s.parser.takeSkipped()
 		}
 		if !s.execute(result, b[from:]) {

@@ -38,6 +38,8 @@ const errExecAbort = "EXECABORT Transaction discarded because of previous errors
 
 const errExecAbortPrefix = "EXECABORT Transaction discarded because of: "
 
+const errRefusedWatch = errExecAbortPrefix + "an earlier WATCH of this connection was refused"
+
 // transaction holds the commands queued between MULTI and EXEC.
 type transaction struct {
 	open   bool
@@ -191,7 +193,7 @@ func (h *transactionHandler) multi(c *call) {
 		c.fail("ERR MULTI calls can not be nested")
 		return
 	}
-	h.tx = transaction{open: true, watching: h.tx.watching, failed: h.tx.lacksWatch}
+	h.tx = transaction{open: true, watching: h.tx.watching, lacksWatch: h.tx.lacksWatch}
 	c.ok()
 }
 
@@ -291,6 +293,10 @@ func (h *transactionHandler) exec(c *call) {
 	case m.failed:
 		m.reset()
 		c.fail(errExecAbort)
+		return
+	case m.lacksWatch:
+		m.reset()
+		c.fail(errRefusedWatch)
 		return
 	}
 	parts := h.statements(c.client)

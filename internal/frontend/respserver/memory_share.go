@@ -2,6 +2,7 @@ package respserver
 
 import (
 	"math"
+	"sync"
 	"sync/atomic"
 
 	"github.com/distributedstorage/ds/internal/command/script"
@@ -44,6 +45,7 @@ type memoryShare struct {
 	// allowance is an equal part of allowanceShare. It caps each amount that a connection may hold outside the budgets:
 	// one read, a partial command, an open transaction and pending commands. Otherwise their sum would have no bound.
 	allowance atomic.Int64
+	fitting   sync.Mutex // keeps the loops' limits equal to allowance
 
 	subscriptions atomic.Int64 // as of the latest withBroker
 	caches        atomic.Int64 // as of the latest fitTables, with durable code
@@ -65,11 +67,10 @@ func (m *memoryShare) capExemption(bytes int) int { return min(bytes, int(m.allo
 // fitAllowance must follow each change of the total, or of the number of connections.
 func (s *Server) fitAllowance() {
 	m := &s.memory
+	m.fitting.Lock()
+	defer m.fitting.Unlock()
 	equalPart := m.total.Load() / allowanceShare / max(1, m.connections.Load())
 	bytes := min(max(equalPart, minAllowance), maxAllowance)
-	if bytes == m.allowance.Load() {
-		return
-	}
 	m.allowance.Store(bytes)
 	for _, loop := range s.cfg.Loops {
 		loop.LimitReads(int(bytes))
@@ -105,9 +106,11 @@ func (s *Server) hasMemoryForConns(count int) bool {
 // ShareMemory takes step.Effects.TotalBytes and FreeBytes, and fits the budgets for requests and commands to them. The
 // reply budget keeps its size, because it is enforced by disconnecting clients.
 func (s *Server) ShareMemory(total, free int64) {
-	s.memory.total.Store(total)
+	before := s.memory.total.Swap(total)
+	if total != before {
+		s.fitAllowance()
+	}
 	s.memory.free.Store(free)
-	s.fitAllowance()
 	s.requests.share(free)
 	s.commands.limit.Store(step.ShareOf(s.commands.configured, s.commands.used.Load(), free))
 }

@@ -152,7 +152,7 @@ func (s *Store) closeInventory(inv *inventory) {
 	switch {
 	case s.started.Load():
 		_ = inv.update(true)
-	case len(s.servers) > 0 && inv.Stopped: // the failed start has added files
+	case s.hasOpened && inv.Stopped: // the failed start has added files
 		_ = inv.update(false)
 	}
 }

@@ -90,7 +90,13 @@ func (c *Journal) emitDeferred() {
 		e.JournalBytes, c.emitted = append(e.JournalBytes, d.bytes...), true
 	}
 	d.ops, d.bytes, d.ended = d.ops[:0], d.bytes[:0], d.ended[:0]
+	if cap(d.bytes) > maxIdleDeferredBytes {
+		d.ops, d.bytes = nil, nil
+	}
 }
+
+// maxIdleDeferredBytes is the largest buffer that is kept for reuse. No budget counts it.
+const maxIdleDeferredBytes = 1 << 20
 
 // shifted returns op with its key and value moved by offset, modulo 2^32.
 func shifted(op step.JournalOp, offset uint32) step.JournalOp {

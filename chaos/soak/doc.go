@@ -12,7 +12,7 @@
 //
 // The phase fails if:
 //
-//   - a router passes 256 MiB, a program exits, or nothing is served for a minute;
+//   - a router passes 384 MiB, a program exits, or nothing is served for a minute;
 //   - memory, descriptors, goroutines or disk of the routers or the servers trend upward. After a warm-up
 //     the run is cut into three windows. A trend raises both troughs and peaks by more than a tolerance
 //     (report.go), and continues into the last window. Runs under 20 minutes do not check all of them;

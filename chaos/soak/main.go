@@ -29,7 +29,7 @@ type settings struct {
 
 	Duration time.Duration `help:"How long the steady load runs. Memory and disk trends need at least 20 minutes." default:"60m"`
 	Failover time.Duration `help:"Time between failovers." default:"2m"`
-	Rate     int           `help:"Commands per second for each store." default:"300"`
+	Rate     int           `help:"Commands per second for each store." default:"600"`
 	Bin      string        `help:"Directory with the binaries router, server and dsctl. By default they are built." type:"existingdir"`
 	Report   string        `help:"Directory for samples and logs." default:"chaos-report/soak" type:"path"`
 

@@ -17,8 +17,9 @@ import (
 
 const (
 	mib = 1 << 20
-	// routerLimit is the maximum resident memory of a router.
-	routerLimit = 256 * mib
+	// routerLimit is the maximum resident memory of a router. It has no memory limit, so its memtables and caches have
+	// their full sizes, and garbage doubles them.
+	routerLimit = 384 * mib
 	// waitTimeout bounds waits for events that must happen, however busy the machine is.
 	waitTimeout = time.Minute
 	// pauseFor is long enough for an election, and for a server to be considered down.

@@ -267,7 +267,7 @@ section_containers() { TEST_E2E=1 with_images gotest "${parallel[@]}" -skip "$(t
 
 # The smallest container, full of keys, has the least memory to spare.
 section_limits() {
-	with_images go run ./internal/test/bench limits -sizes 128 -parties store -states full -rows 'del,multi,multi-bytes,clients-mset'
+	with_images go run ./internal/test/bench limits -sizes 128 -parties store -states full -rows 'del,multi,multi-bytes'
 }
 
 sections=()

@@ -72,7 +72,7 @@ func (s *Session) TransactionBytes() int {
 	tx := &s.dispatcher.handlers.transaction.tx
 	held := tx.queue.bytes
 	if tx.isAdmitted {
-		held = tx.memory
+		held = tx.countAdmittedBytes()
 	}
 	return max(0, held-s.client.room.countSmallBytes())
 }
@@ -98,7 +98,7 @@ func (s *Session) CountBytesToAdmit() int {
 	if s.dispatcher.wait != waitAdmission || !tx.needsAdmission(s.client.room) || s.client.quitting {
 		return 0
 	}
-	return max(1, tx.memory-s.client.room.countSmallBytes()) // the room may have grown since TakeChunks
+	return max(1, tx.countAdmittedBytes()-s.client.room.countSmallBytes()) // the room may have grown since TakeChunks
 }
 
 // Admit makes such a command runnable. taken has all results of TakeChunks since MULTI, in order.

@@ -132,6 +132,7 @@ func TestCommandWithManyKeysAsksForMemory(t *testing.T) {
 		if !c.asks {
 			continue
 		}
+		require.Equal(t, r.s.CountBytesToAdmit()+smallTransaction, 2000*(statementKeyBytes+lockedKeyBytes))
 		r.host.Pause(100, false)
 		r.s.Resume(nil)
 		require.Equal(t, r.s.CountBytesToAdmit() == 0, c.isHeld)

@@ -52,6 +52,7 @@ type transaction struct {
 
 	queue      commandQueue // until EXEC builds the commands
 	memory     int          // estimated bytes of the built commands
+	keys       int          // that they name, with repetitions
 	isAdmitted bool         // the session's owner has that memory
 	copies     int          // further bytes: see countCopiedBytes
 
@@ -81,16 +82,30 @@ func (t *transaction) awaitsMemoryForKeys(c *call) bool {
 	}
 	t.writes = c.cmd.Writes()
 	t.memory = min(c.estimateKeyMemory(), c.client.countTransactionBytes())
+	t.keys = t.memory / statementKeyBytes
 	return t.needsAdmission(c.client.room)
 }
 
-// chargeTo makes the admitted memory count as a part of the command, until that has its reply.
-func (t *transaction) chargeTo(c *call) { c.size += min(t.memory, math.MaxInt32-c.size) }
+// lockedKeyBytes is the further memory of a key in the core.
+const lockedKeyBytes = 900
+
+// countAdmittedBytes returns the memory that Session.Admit gives. It includes the core's locks: the budget for
+// transactions ignores the memory of connections, so many clients must not fill it at once.
+func (t *transaction) countAdmittedBytes() int { return t.memory + lockedKeyBytes*t.keys }
+
+// chargeTo makes the transaction's memory count as a part of the command, until that has its reply.
+func (t *transaction) chargeTo(c *call) {
+	bytes := t.memory
+	if t.isAdmitted {
+		bytes = t.countAdmittedBytes()
+	}
+	c.size += min(bytes, math.MaxInt32-c.size)
+}
 
 // endCommand ends the admission of a command outside MULTI.
 func (t *transaction) endCommand() {
 	if !t.open {
-		t.memory, t.isAdmitted, t.writes = 0, false, false
+		t.memory, t.keys, t.isAdmitted, t.writes = 0, 0, false, false
 	}
 }
 
@@ -110,7 +125,7 @@ func (t *transaction) findPause(checks Checks) Checks {
 
 // reject fails the command and, if a transaction is open, makes its EXEC abort.
 func (t *transaction) reject(c *call, text string) {
-	t.failed, t.queue, t.memory = true, commandQueue{}, 0
+	t.failed, t.queue, t.memory, t.keys = true, commandQueue{}, 0, 0
 	c.fail(text)
 }
 
@@ -155,18 +170,13 @@ func (it *queuedCommand) followsStep() bool { return it.cmd.inMulti == afterStep
 // argument, and for each key. A script also has a copy of its arguments.
 const queuedCommandBytes, queuedArgumentBytes, queuedKeyBytes, queuedScriptBytes = 256, 24, 104, 384
 
-// estimateMemory returns the bytes of the command as a queuedCommand.
-func (c *call) estimateMemory() int {
+// estimateMemory returns the bytes of the command as a queuedCommand, given the result of countNamedKeys.
+func (c *call) estimateMemory(keys int) int {
 	n := queuedArgumentBytes*len(c.argv) + c.size
 	if c.cmd.script || c.cmd.inMulti == inStep {
 		n += n + queuedScriptBytes
 	}
-	if c.cmd.keyCommand != nil || c.cmd.script {
-		for range c.cmd.KeyIndexes(c.argv) {
-			n += queuedKeyBytes
-		}
-	}
-	return max(n+queuedCommandBytes, len(c.input))
+	return max(n+queuedKeyBytes*keys+queuedCommandBytes, len(c.input))
 }
 
 // countCopiedBytes returns the bytes of a queued command that are copied before the core can count them. A command on a
@@ -222,7 +232,9 @@ func (h *transactionHandler) add(c *call) string {
 	if c.hasTooManyKeys() {
 		return transactionLimitText(c.client.countTransactionBytes())
 	}
-	m.memory += c.estimateMemory()
+	keys := c.countNamedKeys()
+	m.keys += keys
+	m.memory += c.estimateMemory(keys)
 	m.copies += c.countCopiedBytes()
 	switch limit := c.client.countTransactionBytes(); {
 	case m.swaps || c.cmd.inMulti == swapsDBs && (m.watching || m.queue.commands > 0):

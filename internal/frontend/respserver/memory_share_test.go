@@ -103,8 +103,8 @@ func TestSlowLogClipsNames(t *testing.T) {
 
 // Commands with many keys wait as bytes while another large request has the overdraft.
 func TestManyKeysWaitForTheRequestBudget(t *testing.T) {
-	s, _ := startPort(t, func(c *Config) { c.Settings.RequestBytes = 1 << 20 })
-	other := &openAccount(&s.requests, 1<<20).requestAccount
+	s, _ := startPort(t, func(c *Config) { c.Settings.RequestBytes = 4 << 20 })
+	other := &openAccount(&s.requests, 4<<20).requestAccount
 	require.Equal(t, s.requests.mayRead(other, nextInput{}), true)
 	heavy, light := dial(t, s), dial(t, s)
 	heavy.send("DEL" + strings.Repeat(" k", 5000) + "\r\nPING\r\n")

@@ -53,3 +53,19 @@ func TestPoolRefusesTransactionThatMayBeInUse(t *testing.T) {
 		}
 	}
 }
+
+func TestOperationsOfManyTransactionsAreDroppedAtTheNextTick(t *testing.T) {
+	c := newPoolWork()
+	c.TickPools()
+	txn := c.newTxn(newDelete("a"), 0)
+	ops := make([]*Op, txn.memory.limit/lockBytes/4)
+	for i := range ops {
+		ops[i] = c.Ops.Alloc()
+	}
+	for _, o := range ops {
+		c.Ops.Release(o)
+	}
+	c.retireTxn(txn)
+	c.TickPools()
+	require.Equal(t, countObjects(&c.Ops), 0)
+}

@@ -121,7 +121,7 @@ const (
 
 // estimateMemory returns the memory of subscriptions to which that many bytes are accounted, with a reply that lists
 // them.
-func estimateMemory(accounted int) int { return accounted * 7 / 2 }
+func estimateMemory(accounted int) int { return accounted * 11 / 4 }
 
 // SubscriptionMemory estimates the memory of all subscriptions, in bytes.
 func (b *Broker) SubscriptionMemory() int { return estimateMemory(b.bytes) }
@@ -179,11 +179,12 @@ func (b *Broker) NumSubscriptions(id step.ConnID, k Kind) int {
 }
 
 // SubscriptionNames returns a client's channels or patterns of kind k, sorted.
-func (b *Broker) SubscriptionNames(id step.ConnID, k Kind) []string {
+func (b *Broker) SubscriptionNames(id step.ConnID, k Kind) (names []string) {
 	if c := b.clients[id]; c != nil {
-		return slices.Sorted(maps.Keys(c.subscriptions[k]))
+		names = slices.AppendSeq(make([]string, 0, len(c.subscriptions[k])), maps.Keys(c.subscriptions[k]))
+		slices.Sort(names)
 	}
-	return nil
+	return names
 }
 
 // NumReceivers returns the count that Publish would return, without publishing.

@@ -31,7 +31,7 @@ func MeasureLongestLog(dir string) (bytes int64) {
 	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {
 		info, err := e.Info()
-		if err == nil && strings.HasSuffix(e.Name(), ".log") {
+		if err == nil && strings.HasSuffix(e.Name(), logSuffix) {
 			bytes = max(bytes, info.Size())
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"os"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -196,6 +195,9 @@ func (b *container) restoreFill(ctx context.Context) (err error) {
 				}
 			}
 			c.begin(0, "SET", listKey, "x")
+			if err := c.finish(); err != nil { // in one pipeline with the DEL, it would need no room
+				return err
+			}
 			c.begin(0, "DEL", listKey)
 			return c.finish()
 		})
@@ -239,9 +241,6 @@ func (b *container) sampleKeys(ctx context.Context, n int) (sample []string, err
 	return sample, err
 }
 
-// tombstoneLifetime is the time after which the base has freed the memory of deleted keys.
-const tombstoneLifetime = 20 * time.Second
-
 // fillWithKeys writes keys until that fails or most is reached, and then makes room for the keys of a list or of a
 // long value.
 func (b *container) fillWithKeys(ctx context.Context, most int) limit {
@@ -258,9 +257,6 @@ func (b *container) fillWithKeys(ctx context.Context, most int) limit {
 	} else {
 		b.keys = l.reached * 95 / 100 / batchSize * batchSize
 		err = b.runStream(ctx, func(c *conn, i int) { sendKeys(c, "DEL", b.keys+i, batchSize) }, l.failed-b.keys).err
-		if b.isPeer {
-			load.Sleep(ctx, tombstoneLifetime)
-		}
 	}
 	if err != nil {
 		l.err = fmt.Errorf("making room: %v", err)

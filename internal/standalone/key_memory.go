@@ -13,13 +13,12 @@ type keyMemory struct {
 	plan     memoryPlan
 	excess   int64        // bytes that raised budgets of the router take from it
 	archiver int64        // bytes that the archiver may use, or 0
-	clients  int64        // bytes of the router's total for connections, subscriptions and their state
-	pinned   atomic.Int64 // bytes that those use
+	borrowed atomic.Int64 // bytes that connections, subscriptions and their state take from it
 	used     atomic.Int64 // bytes of all servers' keys
 }
 
 func newKeyMemory(s *config.Standalone) *keyMemory {
-	k := &keyMemory{plan: memoryPlan(s.Memory), excess: coord.CountExcessBytes(&s.Core), clients: s.Core.TotalBytes / 4 * 3}
+	k := &keyMemory{plan: memoryPlan(s.Memory), excess: coord.CountExcessBytes(&s.Core)}
 	if s.Archive != "" {
 		k.archiver = k.plan.archiverBytes()
 	}
@@ -30,14 +29,14 @@ func newKeyMemory(s *config.Standalone) *keyMemory {
 func (k *keyMemory) countChildBytes() int64 { return indexerMemory.Load() + k.archiver }
 
 // exchangeWithRouter implements router.Config.SpareMemory.
-func (k *keyMemory) exchangeWithRouter(pinnedBytes int64) (spareBytes int64) {
-	k.pinned.Store(pinnedBytes)
+func (k *keyMemory) exchangeWithRouter(borrowedBytes int64) (spareBytes int64) {
+	k.borrowed.Store(borrowedBytes)
 	return k.countSpareBytes()
 }
 
 // countSpareBytes returns the memory that the router may borrow.
 func (k *keyMemory) countSpareBytes() int64 {
-	return lendBytes(k.plan.keyBytes(k.excess) - k.archiver - k.used.Load())
+	return max(0, k.plan.keyBytes(k.excess)-k.archiver-k.used.Load())
 }
 
 // newShare returns the quota.Share of one of count servers, whose keys together get at least guaranteed bytes.
@@ -47,7 +46,7 @@ func (k *keyMemory) newShare(guaranteed int64, count int) quota.Share {
 		k.used.Add(keyBytes - reported)
 		reported = keyBytes
 		children := k.countChildBytes()
-		borrowed := max(0, k.pinned.Load()-k.clients) // unlike a transaction, clients may never return it
+		borrowed := k.borrowed.Load() // unlike a transaction, clients may never return it
 		return quota.Room{
 			Keys:  splitKeyBytes(max(guaranteed, k.plan.keyBytes(k.excess+children+borrowed)), count),
 			Cache: k.plan.cacheRoom(liveHeap.Load(), children) / int64(count),

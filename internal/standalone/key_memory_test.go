@@ -17,14 +17,14 @@ import (
 func TestKeysGetWhatOthersLeave(t *testing.T) {
 	defer indexerMemory.Store(0)
 	for _, c := range []struct{ memory, excess, indexer, keys, loan int64 }{ // in MiB
-		{64, 0, 0, 16, 14},
-		{128, 0, 0, 40, 36},
-		{256, 0, 0, 116, 104},
-		{256, 16, 0, 100, 90},
-		{256, 0, 16, 100, 104}, // the router subtracts the indexer
-		{256, 144, 64, 64, 57},
-		{1024, 0, 0, 512, 460},
-		{1024, 0, 256, 256, 460},
+		{64, 0, 0, 16, 16},
+		{128, 0, 0, 40, 40},
+		{256, 0, 0, 104, 104},
+		{256, 16, 0, 88, 88},
+		{256, 0, 16, 88, 104}, // the router subtracts the indexer
+		{256, 144, 64, 64, 64},
+		{1024, 0, 0, 464, 464},
+		{1024, 0, 256, 256, 464},
 	} {
 		k := keyMemory{plan: memoryPlan(c.memory << 20), excess: c.excess << 20}
 		indexerMemory.Store(c.indexer << 20)
@@ -41,8 +41,8 @@ func TestClientsTakeWhatTheyBorrowFromKeys(t *testing.T) {
 	s.Memory, s.Core.TotalBytes = 256<<20, 80<<20
 	k := newKeyMemory(&s)
 	share := k.newShare(k.plan.usualKeyBytes(), 1)
-	for pinned, keys := range map[int64]int64{0: 116, 60: 116, 80: 96, 138: 64} { // in MiB
-		k.exchangeWithRouter(pinned << 20)
+	for borrowed, keys := range map[int64]int64{0: 104, 20: 84, 78: 64} { // in MiB
+		k.exchangeWithRouter(borrowed << 20)
 		require.Equal(t, share(0).Keys>>20, keys)
 	}
 }
@@ -50,10 +50,10 @@ func TestClientsTakeWhatTheyBorrowFromKeys(t *testing.T) {
 func TestArchiverTakesFromKeysLoanAndCaches(t *testing.T) {
 	liveHeap.Store(0)
 	for _, c := range []struct{ memory, keys, loan, cache int64 }{ // in MiB
-		{64, 16, 7, 40},
-		{128, 32, 21, 80},
-		{256, 84, 75, 160},
-		{1024, 416, 374, 672},
+		{64, 16, 8, 40},
+		{128, 32, 24, 80},
+		{256, 72, 72, 160},
+		{1024, 368, 368, 672},
 	} {
 		var s config.Standalone
 		s.Memory, s.Archive = c.memory<<20, "/archive"
@@ -82,12 +82,12 @@ func TestLongLogIsReplayedBeforeKeysAreLoaded(t *testing.T) {
 	require.NoError(t, v.runWith(settings, func(s sampleSession) { s.call("EVAL", "assert(#redis.call('GET', 'b') == 3 * 2^20)", "0") }))
 }
 
-// TestKeysTakeTheLoanBack runs a script of 40 MB in a store of 144 MiB, before and after long keys fill it.
+// TestKeysTakeTheLoanBack runs a script of 40 MB in a store of 148 MiB, before and after long keys fill it.
 func TestKeysTakeTheLoanBack(t *testing.T) {
 	const script = "local t = {} for i = 1, ARGV[1] do t[i] = string.rep('x', 1e6) end return #t"
 	v := sampleVolume{t, t.TempDir()}
 	settings := v.parse("--max-value", "4MiB", "--large-budget", "16MiB", "--page-cache", "8MiB", "--record-cache", "2MiB")
-	settings.Memory = 144 << 20
+	settings.Memory = 148 << 20
 	settings.Core.TotalBytes, settings.Core.TxnBytes, settings.Core.MaxTxnLoan = 40<<20, 24<<20, 1<<30
 	for _, isNew := range []bool{true, false} {
 		require.NoError(t, v.runWith(settings, func(s sampleSession) {

@@ -31,16 +31,12 @@ const (
 )
 
 // keyBytes returns the memory for keys, above which the servers refuse new ones. It leaves room for the router's
-// budgets, the working set, a dump, a health check and some garbage. taken is what child processes and raised budgets
-// need beyond that.
+// budgets, the working set, a dump, a health check and the garbage of a large commit. taken is what child processes and
+// raised budgets need beyond that.
 func (m memoryPlan) keyBytes(taken int64) int64 {
-	const fixedBytes = 36 << 20
-	return max(m.usualKeyBytes(), int64(min(m/2, m/32*19-fixedBytes))-taken)
+	const fixedBytes = 24 << 20
+	return max(m.usualKeyBytes(), int64(min(m/64*29, m/2-fixedBytes))-taken)
 }
-
-// lendBytes returns the memory that transactions may borrow while keys leave unused bytes of keyBytes. The rest is for
-// the keys that they create.
-func lendBytes(unused int64) int64 { return max(0, unused/10*9) }
 
 // archiverBytes returns the memory for the process that writes an archive, or follows it in a standby. That
 // process derives its buffers from the same limit.

@@ -90,12 +90,18 @@ func (s *Server) ClientBytes() int64 {
 }
 
 // ClientTableBytes returns the value for step.Effects.ClientTableBytes.
-func (s *Server) ClientTableBytes() int64 { return s.PinnedBytes() + s.memory.caches.Load() }
+func (s *Server) ClientTableBytes() int64 { return s.countPinnedBytes() + s.memory.caches.Load() }
 
-// PinnedBytes returns the part of ClientTableBytes that only the clients can free.
-func (s *Server) PinnedBytes() int64 {
+// countPinnedBytes returns the part of ClientTableBytes that only the clients can free.
+func (s *Server) countPinnedBytes() int64 {
 	m := &s.memory
 	return connectionBytes*m.connections.Load() + m.state.Load() + m.subscriptions.Load()
+}
+
+// CountBorrowedBytes returns the pinned memory beyond its share of the router's own total.
+func (s *Server) CountBorrowedBytes() int64 {
+	total := s.cfg.Settings.Core.TotalBytes
+	return max(0, s.countPinnedBytes()-(total-total/workShare))
 }
 
 // hasMemoryForConns reports whether that many idle connections fit into the total. An index does not lower that limit.

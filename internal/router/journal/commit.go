@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"time"
 
@@ -139,8 +140,23 @@ func (j *Journal) applySegment(s *segment, durability *pebble.WriteOptions) erro
 	if err := batch.Close(); err != nil || !isHuge { // before the next segment makes its copy
 		return err
 	}
-	// Pebble keeps the batch until it is flushed, but the report frees its transaction's budget for the next one.
-	return j.db.Flush()
+	return j.releaseBatches()
+}
+
+// releaseFlushes is the number of flushes after which Pebble no longer refers to a batch. The first writes it. Pebble
+// then only reslices its queue of memtables, so the others must use up that slice's capacity.
+const releaseFlushes = 5
+
+// releaseBatches frees the memory of the batches written so far. The report of a huge one frees its transaction's
+// budget for the next.
+func (j *Journal) releaseBatches() error {
+	for range releaseFlushes {
+		if err := j.db.Flush(); err != nil {
+			return err
+		}
+	}
+	runtime.GC() // the WAL's copy is in a sync.Pool, which only the collection after this one empties
+	return nil
 }
 
 // takeProposal returns the segment's writes as a step for the raft log. Only that refers to its large values.

@@ -157,3 +157,30 @@ func TestCrashWithinLargeLogWrite(t *testing.T) {
 		t.Errorf("the crashes left logs of %v entries", lengths)
 	}
 }
+
+// Each round leaves Pebble's queue of memtables at another length.
+//
+//test:large
+func TestHugeBatchIsFreedBeforeItsReport(t *testing.T) {
+	j, err := Open(t.TempDir(), Options{Geometry: testGeometry, MemTable: minMemTable})
+	require.NoError(t, err)
+	defer closeNow(t, j)
+	_, until := watch(j)
+	const valueBytes, hugeRows = minMemTable / 4, 128
+	value, seq := make([]byte, valueBytes), uint64(0)
+	before := allocs.Live()
+	for round := range 6 {
+		for _, rows := range append(slices.Repeat([]int{3}, round), hugeRows) {
+			var s script
+			for i := range rows {
+				seq++
+				s.shared(seq, strconv.Itoa(i), value)
+			}
+			s.send(j)
+			until(seq)
+		}
+		if growth := allocs.Live() - before; growth > hugeRows*valueBytes/2 {
+			t.Errorf("round %d leaves %d MiB", round, growth>>20)
+		}
+	}
+}

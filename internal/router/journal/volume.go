@@ -28,7 +28,7 @@ type volume struct {
 }
 
 // hugeBatchTables is volume.hugeBatch as a multiple of Options.MemTable, which is a share of the memory limit.
-const hugeBatchTables = 4
+const hugeBatchTables = 2
 
 func lockVolume(dir string, o Options) (*volume, error) {
 	v := &volume{dir: dir, fs: o.FS, geometry: o.Geometry, adopting: o.Adopt, memTable: clampMemTable(o.MemTable)}

@@ -34,8 +34,8 @@ const (
 // budgets, the working set, a dump, a health check and the garbage of a large commit. taken is what child processes and
 // raised budgets need beyond that.
 func (m memoryPlan) keyBytes(taken int64) int64 {
-	const fixedBytes = 24 << 20
-	return max(m.usualKeyBytes(), int64(min(m/64*29, m/2-fixedBytes))-taken)
+	const fixedBytes = 32 << 20
+	return max(m.usualKeyBytes(), int64(min(m/64*29, m/32*17-fixedBytes))-taken)
 }
 
 // archiverBytes returns the memory for the process that writes an archive, or follows it in a standby. That

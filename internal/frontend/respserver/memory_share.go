@@ -19,7 +19,7 @@ const (
 	// connectionBytes is the memory of a connection, with its socket.
 	connectionBytes = 16 << 10
 	// idleConnectionBytes is the memory of one that sends only short commands, one at a time.
-	idleConnectionBytes = 8 << 10
+	idleConnectionBytes = 7 << 10
 	// exemptStateBytes is the resp.Session.StateBytes that any connection may have.
 	exemptStateBytes = 8 << 10
 	// minAllowance and maxAllowance bound memoryShare.allowance.

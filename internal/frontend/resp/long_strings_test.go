@@ -128,3 +128,17 @@ func TestLongAllocationsAreAnnounced(t *testing.T) {
 	r.callInPieces("EVAL redis.call('set',KEYS[1],ARGV[1]) 1 k $v", longestString)
 	require.Equal(t, announced, 3)
 }
+
+func TestCompilationIsAnnounced(t *testing.T) {
+	body := strings.Repeat(" ", 1000)
+	for _, command := range [][]string{
+		{"SCRIPT", "LOAD", body},
+		{"FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() end)" + body},
+	} {
+		r, largest := newRig(nil), 0
+		r.limits.Heap = func(bytes int) { largest = max(largest, bytes) }
+		r.s = New(1, r.limits, r.host)
+		r.call(command...)
+		require.Equal(t, largest, compilerExpansion*len(command[2]))
+	}
+}

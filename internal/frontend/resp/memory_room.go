@@ -33,8 +33,16 @@ func (r Room) countWorkBytes() int { return cmp.Or(r.Work, math.MaxInt) }
 // countSmallBytes returns the memory that a transaction may take without backpressure.
 func (r Room) countSmallBytes() int { return min(smallTransaction, cmp.Or(r.Allowance, math.MaxInt)) }
 
-// countCompilerBytes returns the memory in which a script or library must compile. The rest is for garbage.
-func (r Room) countCompilerBytes() int { return min(script.MaxCompilerBytes, r.countWorkBytes()/8*7) }
+// compilerExpansion is the memory that the compiler takes for each byte of ordinary code.
+const compilerExpansion = 32
+
+// makeCompilerRoom frees garbage before a long script or library is compiled, and returns the memory in which that must
+// succeed. The rest of the room is for new garbage.
+func (c *clientState) makeCompilerRoom(source []byte) int {
+	bytes := min(script.MaxCompilerBytes, c.room.countWorkBytes()/8*7)
+	c.limits.Heap.MakeRoom(min(bytes, compilerExpansion*len(source)))
+	return bytes
+}
 
 // countReplyBytes returns the length of the longest reply that the session may build. It is copied as it grows, and
 // when it is sent.

@@ -162,3 +162,24 @@ func TestTransactionBorrowsSpareMemory(t *testing.T) {
 		})
 	}
 }
+
+// The driver frees garbage before the two steps that allocate for all of a transaction's keys.
+func TestTransactionAnnouncesItsKeys(t *testing.T) {
+	const keys, leastBytes = 100, 400
+	r, announcements := newRig(t, wire.DurabilityAlways), 0
+	r.core.base.Config.Heap = func(bytes int) {
+		if bytes >= keys*leastBytes {
+			announcements++
+		}
+	}
+	p := step.Statement{Cmd: command.Del, DBs: make([]kv.DB, keys), Args: make([]command.Args, keys)}
+	for i := range keys {
+		p.Keys = append(p.Keys, []byte{byte(i)})
+	}
+	r.step(step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Conn: 99, Statements: []step.Statement{p}})
+	require.Equal(t, announcements, 1)
+	for i := 0; i < 3 && len(r.e.Replies) == 0; i++ {
+		r.step(r.responses()...)
+	}
+	require.Equal(t, announcements, 2)
+}

@@ -24,7 +24,7 @@ func Serve(ctx context.Context, settings config.Standalone, started func(context
 	}
 	// The servers' value caches, up to a third, are outside the heap.
 	_, _ = memlimit.Set(memlimit.WithProvider(processMemory), memlimit.WithRatio(0.55))
-	heaproom.SetLimit(settings.Memory)
+	heaproom.SetLimit(settings.Memory - settings.Memory/16) // the rest is for a dump and a health check
 	if settings.Memory < minMemoryForHugePages {
 		heaproom.DisableHugePages()
 	}

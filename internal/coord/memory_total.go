@@ -77,7 +77,7 @@ func (c *Core) shareMemory() {
 	w.Memory.Share(free)
 	w.ShareDeliveryBudget(free)
 	w.Medium.Share(free / rounds.MediumCopies)
-	lendable := max(0, e.SpareBytes-e.ClientTableBytes) - e.IndexerBytes
+	lendable := max(0, e.SpareBytes-cfg.LoanMargin-e.ClientTableBytes) - e.IndexerBytes
 	w.TxnLoan = max(0, min(cfg.MaxTxnLoan, lendable))
 	txnBudget, txnRoom := w.TxnBudget(), countTxnRoom(cfg, -lendable)
 	w.TxnCeded = txnBudget - step.ShareOf(txnBudget, 0, txnRoom)

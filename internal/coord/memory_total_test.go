@@ -132,17 +132,18 @@ func TestTransactionBorrowsSpareMemory(t *testing.T) {
 	}}
 	p := step.Statement{Cmd: long, Keys: [][]byte{[]byte("k")}, DBs: []kv.DB{0}, Args: []command.Args{{}}}
 	for name, c := range map[string]struct {
-		maxLoan, spare, indexer, budget, tables int64 // in MiB
+		maxLoan, spare, indexer, budget, tables, margin int64 // in MiB
 	}{
-		"no keys":                    {8, 8, 0, 9, 0},
-		"some keys":                  {8, 4, 0, 5, 0},
-		"full of keys":               {8, 0, 0, 1, 0},
-		"explicit budget":            {0, 8, 0, 1, 0},
-		"the indexer takes a part":   {8, 8, 4, 5, 0},
-		"the indexer takes it all":   {8, 8, 8, 1, 0},
-		"more than the loan's limit": {4, 8, 0, 5, 0},
-		"tables take a part":         {8, 8, 0, 5, 4},
-		"tables take more than all":  {8, 8, 0, 1, 20},
+		"no keys":                    {8, 8, 0, 9, 0, 0},
+		"some keys":                  {8, 4, 0, 5, 0, 0},
+		"full of keys":               {8, 0, 0, 1, 0, 0},
+		"explicit budget":            {0, 8, 0, 1, 0, 0},
+		"the indexer takes a part":   {8, 8, 4, 5, 0, 0},
+		"the indexer takes it all":   {8, 8, 8, 1, 0, 0},
+		"more than the loan's limit": {4, 8, 0, 5, 0, 0},
+		"a margin stays free":        {8, 8, 0, 5, 0, 4},
+		"tables take a part":         {8, 8, 0, 5, 4, 0},
+		"tables take more than all":  {8, 8, 0, 1, 20, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, wire.DurabilityAlways)
@@ -150,7 +151,7 @@ func TestTransactionBorrowsSpareMemory(t *testing.T) {
 			cfg.TotalBytes, cfg.TxnBytes, cfg.TableBudget = 1, 1<<20, 1<<20
 			cfg.LargeBytes, cfg.Trees.CacheBytes, cfg.MaxTxnLoan = 256<<10, 1<<20, c.maxLoan<<20
 			r.e.SpareBytes, r.e.IndexerBytes = c.spare<<20, c.indexer<<20
-			r.e.ClientTableBytes = c.tables << 20
+			r.e.ClientTableBytes, cfg.LoanMargin = c.tables<<20, c.margin<<20
 			r.step(step.Input{Kind: step.InRequest, Op: step.OpExec, Conn: 99, Statements: []step.Statement{p}})
 			for i := 0; i < 3 && len(r.e.Replies) == 0; i++ {
 				r.step(r.responses()...)

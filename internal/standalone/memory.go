@@ -38,6 +38,10 @@ func (m memoryPlan) keyBytes(taken int64) int64 {
 	return max(m.usualKeyBytes(), int64(min(m/64*29, m/32*17-fixedBytes))-taken)
 }
 
+// loanMarginBytes returns the unused memory for keys that transactions leave free. A transaction of many keys can take a
+// quarter more than it counts, and below maxSmall the buffers of a busy store leave no room for that.
+func (m memoryPlan) loanMarginBytes() int64 { return int64(max(0, maxSmall-m) / 32 * 3) }
+
 // archiverBytes returns the memory for the process that writes an archive, or follows it in a standby. That
 // process derives its buffers from the same limit.
 func (m memoryPlan) archiverBytes() int64 { return int64(min(m/8, 96<<20)) }

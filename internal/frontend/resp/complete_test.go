@@ -94,6 +94,7 @@ func TestTooManyKeysNeverReachTheCore(t *testing.T) {
 	refusal := "-" + transactionLimitText(keys*statementKeyBytes) + "\r\n"
 	expect(t, r.call(del[1:]...), ":0\r\n")
 	expect(t, r.call(del...), refusal)
+	expect(t, r.call(append([]string{"MIGRATE", "127.0.0.1", "1", "", "0", "1", "KEYS"}, del[1:]...)...), refusal)
 	r.call("MULTI")
 	expect(t, r.call(del...), refusal)
 }

@@ -39,7 +39,7 @@ const compilerExpansion = 32
 // makeCompilerRoom frees garbage before a long script or library is compiled, and returns the memory in which that must
 // succeed. The rest of the room is for new garbage.
 func (c *clientState) makeCompilerRoom(source []byte) int {
-	bytes := min(script.MaxCompilerBytes, c.room.countWorkBytes()/8*7)
+	bytes := min(script.MaxCompilerBytes, max(1, c.room.countWorkBytes()/8*7-len(source))) // the script copies that
 	c.limits.Heap.MakeRoom(min(bytes, compilerExpansion*len(source)))
 	return bytes
 }

@@ -170,7 +170,7 @@ func (it *queuedCommand) followsStep() bool { return it.cmd.inMulti == afterStep
 // argument, and for each key. A script also has a copy of its arguments.
 const queuedCommandBytes, queuedArgumentBytes, queuedKeyBytes, queuedScriptBytes = 256, 24, 104, 384
 
-// estimateMemory returns the bytes of the command as a queuedCommand, given the result of countNamedKeys.
+// estimateMemory returns the bytes of the command as a queuedCommand whose statement has that many keys.
 func (c *call) estimateMemory(keys int) int {
 	n := queuedArgumentBytes*len(c.argv) + c.size
 	if c.cmd.script || c.cmd.inMulti == inStep {
@@ -232,7 +232,10 @@ func (h *transactionHandler) add(c *call) string {
 	if c.hasTooManyKeys() {
 		return transactionLimitText(c.client.countTransactionBytes())
 	}
-	keys := c.countNamedKeys()
+	keys := 0
+	if c.cmd.keyCommand != nil || c.cmd.script {
+		keys = c.countNamedKeys()
+	}
 	m.keys += keys
 	m.memory += c.estimateMemory(keys)
 	m.copies += c.countCopiedBytes()

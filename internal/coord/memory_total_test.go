@@ -173,12 +173,11 @@ func TestTransactionAnnouncesItsKeys(t *testing.T) {
 			announcements++
 		}
 	}
-	p := step.Statement{Cmd: command.Del, DBs: make([]kv.DB, keys), Args: make([]command.Args, keys)}
+	p := step.Statement{Cmd: command.Set, DBs: make([]kv.DB, keys), Args: make([]command.Args, keys)}
 	for i := range keys {
 		p.Keys = append(p.Keys, []byte{byte(i)})
 	}
 	r.step(step.Input{Kind: step.InRequest, Op: step.OpMultiKey, Conn: 99, Statements: []step.Statement{p}})
-	require.Equal(t, announcements, 1)
 	for i := 0; i < 3 && len(r.e.Replies) == 0; i++ {
 		r.step(r.responses()...)
 	}

@@ -24,7 +24,7 @@ const (
 	// lockBytes is the memory of a locked key without its name and value: a LockedKey, its record and an Op. After
 	// the commit, a hint and its journal rows take the place of the record.
 	lockBytes = 992
-	// burstBytes is the part of that which one step allocates for all keys, at the start and again at the commit.
+	// burstBytes is the part of that which one step allocates: for each key at the start, and for each write at the commit.
 	burstBytes = lockBytes / 2
 	// statementBytes and argumentBytes are the memory of a statement, and of each use of a key in one.
 	statementBytes, argumentBytes = 152, 72

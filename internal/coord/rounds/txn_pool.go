@@ -38,7 +38,7 @@ func (p *txnPool) take() *Txn {
 // retireTxn offers a transaction that has replied to the pool. No budget counts its spare memory, so a busy router
 // drops it, as Pool.KeepBuffer drops a buffer.
 func (c *Work) retireTxn(t *Txn) {
-	if int64(c.Ops.peak)*lockBytes > t.memory.limit/modestShare { // nor does one count the operations of ended ones
+	if int64(len(t.Keys))*lockBytes+c.TxnBytes > t.memory.limit/modestShare { // nor does one count its operations any longer
 		c.Ops.forgetPeak()
 		c.trimAt = 0
 	}

@@ -65,6 +65,7 @@ func TestOperationsOfManyTransactionsAreDroppedAtTheNextTick(t *testing.T) {
 	for _, o := range ops {
 		c.Ops.Release(o)
 	}
+	c.TxnBytes = txn.memory.limit / 8 // of the others
 	c.retireTxn(txn)
 	c.TickPools()
 	require.Equal(t, countObjects(&c.Ops), 0)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"runtime"
 	"slices"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	routers "github.com/distributedstorage/ds/internal/router/raftcore"
+	"github.com/distributedstorage/ds/internal/sys/heaproom"
 )
 
 // reportBytes is the size of row values at which a report is delivered.
@@ -133,29 +133,30 @@ func (j *Journal) applySegment(s *segment, durability *pebble.WriteOptions) erro
 	if err != nil {
 		return err
 	}
-	isHuge := int64(batch.Len()) >= j.hugeBatch
+	size := batch.Len()
+	isHuge := int64(size) >= j.hugeBatch
 	if err := j.writeBatch(batch, durability); err != nil {
 		return err
 	}
 	if err := batch.Close(); err != nil || !isHuge { // before the next segment makes its copy
 		return err
 	}
-	return j.releaseBatches()
+	return j.releaseBatches(size)
 }
 
 // releaseFlushes is the number of flushes after which Pebble no longer refers to a batch. The first writes it. Pebble
 // then only reslices its queue of memtables, so the others must use up that slice's capacity.
 const releaseFlushes = 5
 
-// releaseBatches frees the memory of the batches written so far. The report of a huge one frees its transaction's
-// budget for the next.
-func (j *Journal) releaseBatches() error {
+// releaseBatches turns the batches written so far into garbage. The latest has that size, and its report frees its
+// transaction's budget for the next.
+func (j *Journal) releaseBatches(size int) error {
 	for range releaseFlushes {
 		if err := j.db.Flush(); err != nil {
 			return err
 		}
 	}
-	runtime.GC() // the WAL's copy is in a sync.Pool, which only the collection after this one empties
+	heaproom.Make(size) // the WAL's copy is in a sync.Pool, which only the collection after this one empties
 	return nil
 }
 

@@ -179,6 +179,7 @@ func TestHugeBatchIsFreedBeforeItsReport(t *testing.T) {
 			s.send(j)
 			until(seq)
 		}
+		allocs.Live() // under a memory limit, the journal runs this collection
 		if growth := allocs.Live() - before; growth > hugeRows*valueBytes/2 {
 			t.Errorf("round %d leaves %d MiB", round, growth>>20)
 		}

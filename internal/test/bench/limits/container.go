@@ -61,7 +61,7 @@ func (b *container) explainError(ctx context.Context, err error) error {
 	}
 	b.down = true
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		return fmt.Errorf("hangs: no reply within %v", testbed.WaitTimeout)
+		return fmt.Errorf("hangs: %v", err)
 	}
 	if err := b.AwaitServing(ctx); err != nil {
 		return err

@@ -47,7 +47,7 @@ func TestKeysAndTransactionsShareTheContainer(t *testing.T) {
 
 // TestReleaseOpensFullStore repeats the limit up to which release 0.6.1 opens a volume with manyKeysFile.
 func TestReleaseOpensFullStore(t *testing.T) {
-	for m := int64(32 << 20); m <= 288<<20; m += 4 << 20 {
+	for m := int64(32 << 20); m <= 312<<20; m += 4 << 20 {
 		s := config.Standalone{Memory: m}
 		s.Data = t.TempDir()
 		require.NoError(t, markForDowngrade(&s))

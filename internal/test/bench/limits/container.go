@@ -61,7 +61,7 @@ func (b *container) explainError(ctx context.Context, err error) error {
 	}
 	b.down = true
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		return fmt.Errorf("hangs: %v", err)
+		return fmt.Errorf("%w: %v", errHang, err)
 	}
 	if err := b.AwaitServing(ctx); err != nil {
 		return err
@@ -76,6 +76,9 @@ func (b *container) measureRow(ctx context.Context, r Row) limit {
 		return b.runStream(ctx, r.stream, r.most)
 	}
 	most := r.most
+	if b.config.Redis {
+		most = cmp.Or(r.mostInRedis, most)
+	}
 	if r.inMB && b.config.MiB > 0 {
 		most = min(most, b.config.MiB)
 	}

@@ -12,6 +12,7 @@ type Row struct {
 	Name        string
 	title       string
 	least, most int
+	mostInRedis int  // replaces most where Redis needs quadratic time; 0 elsewhere
 	inMB        bool // the amounts are megabytes, and end at the memory limit
 	notAtomic   bool // a part of a refused request may have run
 	onlyEmpty   bool // its keys do not fit into a full container
@@ -54,7 +55,7 @@ var Rows = []Row{
 	{Name: "push-bytes", title: "Bytes in an `RPUSH`", least: 1, most: 512, inMB: true, send: sendJobs},
 	{Name: "long-keys", title: "Keys of 1 kB in an `MSET`", least: 1000, most: 250_000, onlyEmpty: true, send: sendLongPairs},
 	{Name: "listing", title: "Keys of 200 bytes that `KEYS` returns", least: 20_000, most: 200_000, onlyEmpty: true, fill: streamListedKeys, send: sendListing},
-	{Name: "watch", title: "Keys in a `WATCH`", least: 1000, most: 1e6, send: sendWatch},
+	{Name: "watch", title: "Keys in a `WATCH`", least: 1000, most: 1e6, mostInRedis: 30_000, send: sendWatch},
 	{Name: "blocking", title: "Keys in a `BLPOP`", least: 1000, most: 1e6, send: sendBlockingPop},
 	{Name: "subscriptions", title: "Subscriptions", least: 30_000, most: 1e6, send: sendSubscriptions},
 	{Name: "script-lines", title: "Lines of a script", least: 1000, most: 100_000, send: sendLongScript},

@@ -109,7 +109,7 @@ func (r *runner) record(ctx context.Context, b *container, state string, row Row
 	} else {
 		end = fmt.Sprintf("; at %s: %v", row.formatAmount(l.failed), l.err)
 	}
-	passed := l.err == nil || b.isLimit(l.err)
+	passed := l.err == nil || b.isLimit(l.err) || b.isPeer && errors.Is(l.err, errHang)
 	if !passed {
 		text += ", FAILED"
 		r.failures = errors.Join(r.failures, errors.New(place+end))

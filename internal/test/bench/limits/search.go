@@ -29,6 +29,9 @@ type limit struct {
 	err     error // nil if the row's largest amount was completed
 }
 
+// errHang means that a connection has timed out.
+var errHang = errors.New("hangs")
+
 // isRefusal reports whether err is a refusal.
 func isRefusal(err error) bool { return errors.As(err, new(refusal)) }
 

@@ -59,7 +59,7 @@ func measureAnonymous(statm io.ReaderAt) int64 {
 }
 
 // Enforce waits for a garbage collection if the process is close to its limit. Call it often where work is accepted,
-// with no lock held.
+// if possible with no lock held.
 func Enforce() {
 	if c := processCeiling.Load(); c != nil && c.isDue() {
 		c.enforce()

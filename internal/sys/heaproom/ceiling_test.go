@@ -33,3 +33,15 @@ func TestMeasureAnonymous(t *testing.T) {
 		}
 	}
 }
+
+func TestMediumAllocationWaitsAtTheCeiling(t *testing.T) {
+	const limit = 128 << 20
+	collections := 0
+	c := &ceiling{limit: limit, measure: func() int64 { return limit }, collect: func() { collections++ }}
+	defer processCeiling.Store(processCeiling.Swap(c))
+	for _, step := range []struct{ bytes, want int }{{mediumBytes - 1, 0}, {mediumBytes, 1}} {
+		if Make(step.bytes); collections != step.want {
+			t.Errorf("%d bytes cause %d collections", step.bytes, collections)
+		}
+	}
+}

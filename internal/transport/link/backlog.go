@@ -92,9 +92,9 @@ func (o *Outbox) writeBacklogHead() error {
 func (o *Outbox) tryBacklogHead() (refused []byte, err error) {
 	b := o.backlog.queue.Peek()
 	if b == nil {
-		buffer := spool.NewBuffer()
-		defer buffer.Release()
 		o.backlog.awaitsDisk.Store(true)
+		buffer := o.backlog.queue.BorrowBuffer()
+		defer o.backlog.queue.ReturnBuffer(buffer)
 		b, err = o.backlog.queue.Load(buffer)
 		o.backlog.awaitsDisk.Store(false)
 		if err != nil {

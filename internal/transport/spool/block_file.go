@@ -14,8 +14,6 @@ const (
 	leftShare = 8
 	// patience is how long a released block awaits its reuse, a failed disk its next write, and a call the disk's answer.
 	patience = time.Second
-	// maxReaders limits the threads that a stalled disk can block.
-	maxReaders = 16
 )
 
 // blockFile allocates the blocks of the spool's file, which exists only while any is in use. Only the Spool's goroutine
@@ -23,7 +21,6 @@ const (
 type blockFile struct {
 	disk       Disk
 	blockBytes int64
-	readers    chan struct{}
 	size       atomic.Int64              // bytes of the blocks that are in use or released
 	limit      atomic.Int64              // bytes that may be in use, as of measuredAt
 	busySince  atomic.Pointer[time.Time] // nil unless the goroutine awaits the disk
@@ -137,8 +134,6 @@ func (f *blockFile) write(b []byte, offset int64) (err error) {
 }
 
 func (f *blockFile) read(b []byte, offset int64) error {
-	f.readers <- struct{}{}
-	defer func() { <-f.readers }()
 	file := f.getFile()
 	if file == nil {
 		return errClosed

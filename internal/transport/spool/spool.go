@@ -15,6 +15,8 @@ const (
 	Tick = Delay / 2
 	// writesPerTurn limits one queue's writes while others wait.
 	writesPerTurn = 8
+	// maxReaders limits the buffers in use, and so the threads that a stalled disk can block.
+	maxReaders = 16
 )
 
 // Spool moves the bytes of its queues to one file. Its goroutine runs only while a queue has bytes.
@@ -25,7 +27,8 @@ type Spool struct {
 	file       blockFile
 	onError    func(error)
 	wake       chan struct{}
-	fullAt     time.Time // of the latest errFull
+	readers    chan struct{} // has an element for each borrowed Buffer
+	fullAt     time.Time     // of the latest errFull
 	mu         struct {
 		sync.Mutex
 		joining []*Queue
@@ -38,7 +41,8 @@ type Spool struct {
 func New(disk Disk, blockBytes int, onError func(error)) *Spool {
 	return &Spool{
 		blockBytes: blockBytes, onError: onError, wake: make(chan struct{}, 1),
-		file: blockFile{disk: disk, blockBytes: int64(blockBytes), readers: make(chan struct{}, maxReaders)},
+		file:    blockFile{disk: disk, blockBytes: int64(blockBytes)},
+		readers: make(chan struct{}, maxReaders),
 	}
 }
 

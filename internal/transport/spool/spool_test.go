@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"runtime"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -209,6 +210,33 @@ func TestIdleQueueIsEvictedFirst(t *testing.T) {
 		settle()
 		require.Equal(t, c[0].evicted.Load(), true)
 		require.Equal(t, c[1].evicted.Load(), false)
+	})
+}
+
+// No budget counts the buffers, so their number must not follow that of the clients.
+func TestWaitingReadersHoldNoBuffer(t *testing.T) {
+	const readers = 90
+	withQueues(t, slices.Repeat([]int{1}, readers), func(t *testing.T, disk *spooldisk.Disk, clients []*client) {
+		stall := make(chan error)
+		disk.BeforeRead = func() error { return <-stall }
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		for _, c := range clients {
+			go func() {
+				taken := [][]byte{make([]byte, 0, blockBytes)}
+				err := c.Take(taken)
+				if err != nil || !bytes.Equal(taken[0], c.want) {
+					t.Errorf("Take returns wrong bytes, or the error %v", err)
+				}
+			}()
+		}
+		synctest.Wait()
+		runtime.ReadMemStats(&after)
+		close(stall)
+		synctest.Wait()
+		if buffers := (after.TotalAlloc - before.TotalAlloc) / spool.BlockBytes; buffers > readers/3 {
+			t.Errorf("%d readers have allocated %d buffers", readers, buffers)
+		}
 	})
 }
 

@@ -195,6 +195,55 @@ func TestPushToARevivedKeySurvives(t *testing.T) {
 	}
 }
 
+// A list that awaits the inspection gets new pages, and then only the journal has its record. A second adoption
+// must find the pages that the servers' record names.
+func TestStalledInspectionKeepsPagesOfServersRecord(t *testing.T) {
+	x, keys := newWorldWithLists(1, 1)
+	defer x.Close()
+	x.Router.Kill()
+	x.Router.Wipe()
+	x.Config.Adopt, x.Config.LaneOperations = true, 7 // the inspection lists one partition at a time
+	x.Config.DeadlineMillis = 5000
+	must(x.Router.Start())
+	isAnyDirty := func() bool {
+		for p := range kv.Partition(kv.Partitions) {
+			if x.Router.Dirty(0, p) || x.Router.Dirty(1, p) || x.Router.Dirty(2, p) {
+				return true
+			}
+		}
+		return false
+	}
+	for !x.Router.Serves() || isAnyDirty() {
+		for _, s := range x.Servers {
+			s.ClearRefusal()
+		}
+		x.Tick()
+		x.SettlePartly(2)
+	}
+	x.Servers[1].Kill()
+	x.Servers[2].Kill()
+	x.Pass(300) // the inspection fails, and waits for a deadline before its next attempt
+	must(x.Servers[2].Start())
+	x.Pass(300)
+	push := func() {
+		for range listLength {
+			if r := x.do("rpush " + keys[0] + " element"); r.Code != command.Int {
+				t.Fatalf("RPUSH: %+v", r)
+			}
+		}
+	}
+	push()
+	x.bufferList(keys[0])
+	push()
+	x.Pass(500)
+	if !x.Router.Vitals().Inspecting {
+		t.Fatal("the inspection has ended")
+	}
+	if err := cmp.Or(x.adopt((*Router).Wipe), x.checkLength(keys[0], 2*listLength+1)); err != nil {
+		t.Error(err)
+	}
+}
+
 // adoptOutdatedJournal adopts with a journal that buffers a list which was deleted since, as the survivor of
 // three routers may.
 func adoptOutdatedJournal() error {

@@ -12,6 +12,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // The histories in this file lose the journal or servers' volumes. They belong to ruleChecks.
@@ -195,25 +196,17 @@ func TestPushToARevivedKeySurvives(t *testing.T) {
 	}
 }
 
-// A list that awaits the inspection gets new pages, and then only the journal has its record. A second adoption
-// must find the pages that the servers' record names.
-func TestStalledInspectionKeepsPagesOfServersRecord(t *testing.T) {
+// bufferUninspectedList returns a world whose inspection is stalled. Its list has got listLength more elements since
+// the adoption, and then one with bufferList.
+func bufferUninspectedList(t *testing.T) (x *pagedWorld, key string) {
 	x, keys := newWorldWithLists(1, 1)
-	defer x.Close()
+	t.Cleanup(x.Close)
 	x.Router.Kill()
 	x.Router.Wipe()
 	x.Config.Adopt, x.Config.LaneOperations = true, 7 // the inspection lists one partition at a time
-	x.Config.DeadlineMillis = 5000
+	x.Config.DeadlineMillis, x.Config.MaxDeferredPages = 5000, 200
 	must(x.Router.Start())
-	isAnyDirty := func() bool {
-		for p := range kv.Partition(kv.Partitions) {
-			if x.Router.Dirty(0, p) || x.Router.Dirty(1, p) || x.Router.Dirty(2, p) {
-				return true
-			}
-		}
-		return false
-	}
-	for !x.Router.Serves() || isAnyDirty() {
+	for !x.Router.Serves() || x.hasDirtyReplica() {
 		for _, s := range x.Servers {
 			s.ClearRefusal()
 		}
@@ -225,23 +218,47 @@ func TestStalledInspectionKeepsPagesOfServersRecord(t *testing.T) {
 	x.Pass(300) // the inspection fails, and waits for a deadline before its next attempt
 	must(x.Servers[2].Start())
 	x.Pass(300)
-	push := func() {
-		for range listLength {
-			if r := x.do("rpush " + keys[0] + " element"); r.Code != command.Int {
-				t.Fatalf("RPUSH: %+v", r)
-			}
+	require.Equal(t, x.pushEach(keys[0], listLength), listLength)
+	x.bufferList(keys[0])
+	require.Equal(t, x.Router.Vitals().Inspecting, true)
+	return x, keys[0]
+}
+
+func (x *pagedWorld) hasDirtyReplica() bool {
+	for p := range kv.Partition(kv.Partitions) {
+		if x.Router.Dirty(0, p) || x.Router.Dirty(1, p) || x.Router.Dirty(2, p) {
+			return true
 		}
 	}
-	push()
-	x.bufferList(keys[0])
-	push()
+	return false
+}
+
+// pushEach sends up to n RPUSHes, and returns how many have succeeded before the first failure.
+func (x *pagedWorld) pushEach(key string, n int) (pushed int) {
+	for pushed < n && x.do("rpush "+key+" element").Code == command.Int {
+		pushed++
+	}
+	return pushed
+}
+
+// A second adoption must find the pages that the servers' record names.
+func TestStalledInspectionKeepsPagesOfServersRecord(t *testing.T) {
+	x, key := bufferUninspectedList(t)
+	require.Equal(t, x.pushEach(key, listLength), listLength)
 	x.Pass(500)
-	if !x.Router.Vitals().Inspecting {
-		t.Fatal("the inspection has ended")
+	require.NoError(t, cmp.Or(x.adopt((*Router).Wipe), x.checkLength(key, 2*listLength+1)))
+}
+
+func TestStalledInspectionLimitsDeferredGarbage(t *testing.T) {
+	const tooMany = 2000
+	x, key := bufferUninspectedList(t)
+	pushed := x.pushEach(key, tooMany)
+	if pushed == tooMany {
+		t.Error("the replaced pages accumulate without a limit")
 	}
-	if err := cmp.Or(x.adopt((*Router).Wipe), x.checkLength(keys[0], 2*listLength+1)); err != nil {
-		t.Error(err)
-	}
+	require.NoError(t, cmp.Or(x.heal(), x.checkLength(key, int64(2*listLength+1+pushed))))
+	x.do("del " + key)
+	require.NoError(t, x.awaitNoHiddenRecords())
 }
 
 // adoptOutdatedJournal adopts with a journal that buffers a list which was deleted since, as the survivor of

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"net"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/sys/heaproom"
 )
 
 const acceptRetryDelay = 50 * time.Millisecond
@@ -13,6 +15,7 @@ const acceptRetryDelay = 50 * time.Millisecond
 // descriptors, it retries after a delay.
 func (s *Server) acceptLoop(from net.Listener, serve func(net.Conn)) {
 	for {
+		heaproom.Enforce()
 		nc, err := from.Accept()
 		switch {
 		case err == nil:

@@ -14,8 +14,9 @@ const (
 	// The ceiling leaves 1/marginShare of the memory limit to the kernel and the program's code. Of a small limit it
 	// leaves minMargin, or an eighth if that is less.
 	marginShare, minMargin = 16, 16 << 20
-	// Memory that stays above the ceiling is collected again once it has grown by 1/growthShare of the limit.
-	growthShare = 32
+	// Memory that stays above the ceiling is collected again once it has grown by 1/growthShare of what it left free,
+	// and by at least minGrowth.
+	growthShare, minGrowth = 4, 1 << 20
 	// checkInterval is too short for a process to allocate its margin.
 	checkInterval = 2 * time.Millisecond
 )
@@ -74,7 +75,7 @@ func (c *ceiling) enforce() {
 	switch used := c.measure(); {
 	case used <= c.limit-min(max(minMargin, c.limit/marginShare), c.limit/8):
 		c.mu.live = 0
-	case used > c.mu.live+c.limit/growthShare:
+	case used > c.mu.live+max(minGrowth, (c.limit-c.mu.live)/growthShare):
 		c.collect()
 		c.mu.live = c.measure()
 	}

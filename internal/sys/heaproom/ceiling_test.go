@@ -13,8 +13,11 @@ func TestCeilingCollectsOnlyGrowth(t *testing.T) {
 		{112, 50, 112},
 		{113, 50, 50},
 		{114, 113, 113},
-		{117, 50, 117}, // a collection for each step would stop a process whose memory is live
-		{118, 116, 116},
+		{116, 50, 116}, // a collection for each step would stop a process whose memory is live
+		{117, 116, 116},
+		{125, 124, 124},
+		{125, 50, 125},
+		{126, 124, 124},
 		{100, 50, 100},
 		{113, 50, 50},
 	} {

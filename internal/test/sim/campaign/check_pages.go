@@ -254,6 +254,12 @@ func (pc *pageChecker) readKeys(hl *healer, h *collectionHistory) {
 			pc.countExcuse(excusedHandover)
 			return read(s)
 		}
+		if c.busy && !pc.p.hasHighLimits() && !retried { // background requests can fill a lane of four
+			retried = true
+			pc.countExcuse(excusedLimit)
+			pc.w.Router.UseDefaultLimits()
+			return read(s)
+		}
 		if corrupt := h.keysLost && c.reply == fault.Corrupt.Prefix(); !c.lost && !corrupt {
 			pc.failf("LIVE", "", "a read fails after healing: %s %s", c, c.reply)
 		}

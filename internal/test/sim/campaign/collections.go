@@ -64,6 +64,7 @@ type collectionCall struct {
 	reply    string        // why it has no answer
 	excused  bool          // it ended after its history was cut
 	lost     bool          // it needed a page that is lost
+	busy     bool          // its reply is BUSY
 }
 
 // collectionClient is a connection to one core.

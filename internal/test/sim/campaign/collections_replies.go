@@ -26,6 +26,7 @@ func (cw *collectionWorkload) handleReply(rp *step.Reply, b []byte) bool {
 	}
 	c, r := cw.pending[at], command.Reply{Kind: rp.Code, N: rp.N, Text: rp.Text, Bytes: b}
 	cw.clock++
+	c.busy = rp.Code == step.ReplyFault && rp.Fault == fault.Busy
 	switch {
 	case c.snapshot != nil:
 		if !cw.handleSlice(c, &r) {

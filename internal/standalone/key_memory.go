@@ -34,9 +34,10 @@ func (k *keyMemory) exchangeWithRouter(borrowedBytes int64) (spareBytes int64) {
 	return k.countSpareBytes()
 }
 
-// countSpareBytes returns the memory that the router may borrow.
+// countSpareBytes returns the memory that the router may borrow: the part of the pool that the keys leave of their limit.
 func (k *keyMemory) countSpareBytes() int64 {
-	return max(0, k.plan.keyBytes(k.excess)-k.archiver-k.used.Load())
+	usedPart := float64(k.used.Load()) / float64(k.plan.keyBytes(k.excess))
+	return max(0, int64(float64(k.plan.poolBytes(k.excess))*(1-usedPart))-k.archiver)
 }
 
 // newShare returns the quota.Share of one of count servers, whose keys together get at least guaranteed bytes.

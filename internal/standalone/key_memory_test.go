@@ -18,7 +18,7 @@ func TestKeysGetWhatOthersLeave(t *testing.T) {
 	defer indexerMemory.Store(0)
 	for _, c := range []struct{ memory, excess, indexer, keys, loan int64 }{ // in MiB
 		{64, 0, 0, 16, 16},
-		{128, 0, 0, 36, 36},
+		{128, 0, 0, 32, 36},
 		{256, 0, 0, 104, 104},
 		{256, 16, 0, 88, 88},
 		{256, 0, 16, 88, 104}, // the router subtracts the indexer
@@ -82,12 +82,12 @@ func TestLongLogIsReplayedBeforeKeysAreLoaded(t *testing.T) {
 	require.NoError(t, v.runWith(settings, func(s sampleSession) { s.call("EVAL", "assert(#redis.call('GET', 'b') == 3 * 2^20)", "0") }))
 }
 
-// TestKeysTakeTheLoanBack runs a script of 40 MB in a store of 152 MiB, before and after long keys fill it.
+// TestKeysTakeTheLoanBack runs a script of 40 MB in a store of 160 MiB, before and after long keys fill it.
 func TestKeysTakeTheLoanBack(t *testing.T) {
 	const script = "local t = {} for i = 1, ARGV[1] do t[i] = string.rep('x', 1e6) end return #t"
 	v := sampleVolume{t, t.TempDir()}
 	settings := v.parse("--max-value", "4MiB", "--large-budget", "16MiB", "--page-cache", "8MiB", "--record-cache", "2MiB")
-	settings.Memory = 152 << 20
+	settings.Memory = 160 << 20
 	settings.Core.TotalBytes, settings.Core.TxnBytes, settings.Core.MaxTxnLoan = 40<<20, 24<<20, 1<<30
 	for _, isNew := range []bool{true, false} {
 		require.NoError(t, v.runWith(settings, func(s sampleSession) {

@@ -30,12 +30,18 @@ const (
 	codeBytes = 12 << 20
 )
 
-// keyBytes returns the memory for keys, above which the servers refuse new ones. It leaves room for the router's
-// budgets, the working set, a dump, a health check and the garbage of a large commit. taken is what child processes and
-// raised budgets need beyond that.
-func (m memoryPlan) keyBytes(taken int64) int64 {
+// poolBytes returns the memory that keys share with what the router borrows. It leaves room for the router's budgets,
+// the working set, a dump, a health check and the garbage of a large commit. taken is what child processes and raised
+// budgets need beyond that.
+func (m memoryPlan) poolBytes(taken int64) int64 {
 	const fixedBytes = 32 << 20
 	return max(m.usualKeyBytes(), int64(min(m/64*29, m/32*17-fixedBytes))-taken)
+}
+
+// keyBytes returns the memory for keys, above which the servers refuse new ones. Below maxSmall it is less than
+// poolBytes, because a thousand busy connections there exceed the router's total.
+func (m memoryPlan) keyBytes(taken int64) int64 {
+	return m.poolBytes(taken + int64(max(0, maxSmall-m)/32))
 }
 
 // loanMarginBytes returns the unused memory for keys that transactions leave free. A transaction of many keys can take a

@@ -36,7 +36,7 @@ func TestKeysAndTransactionsShareTheContainer(t *testing.T) {
 			budget = int64(m / 4)
 		}
 		for keys := int64(0); keys <= m.keyBytes(0); keys += m.keyBytes(0) / 16 {
-			live := keys + rounds.WithReserve(budget+m.keyBytes(0)-keys) + workingBytes
+			live := keys + rounds.WithReserve(budget+m.poolBytes(0)-keys) + workingBytes
 			heap := m.heapLimit(usual, live, 0)
 			if heap < live+live/16 || heap+m.cacheRoom(live, 0)+dumpBytes > int64(m) {
 				t.Fatalf("%d MiB with %d MiB of keys: %d MiB are live, and the heap's limit is %d MiB", m>>20, keys>>20, live>>20, heap>>20)

@@ -23,7 +23,7 @@ const (
 	// exemptStateBytes is the resp.Session.StateBytes that any connection may have.
 	exemptStateBytes = 8 << 10
 	// minAllowance and maxAllowance bound memoryShare.allowance.
-	minAllowance, maxAllowance = 4 << 10, 4 << 20
+	minAllowance, maxAllowance = 2 << 10, 4 << 20
 	// maxOutboxBuffer is the largest buffer that a connection's outbox keeps.
 	maxOutboxBuffer = 64 << 10
 

@@ -22,9 +22,22 @@ var (
 
 // dumpGuard says what a dump must leave free.
 type dumpGuard struct {
-	dir            string
-	diskBytes      int64
-	memoryReserves int64 // each is enough for the kernel, the program's code and a burst of requests
+	dir         string
+	diskBytes   int64
+	memoryBytes int64
+}
+
+// maxMemoryReserve is enough for the kernel, the program's code and a burst of requests.
+const maxMemoryReserve = 16 << 20
+
+// countMemoryStep returns the memory that a dump's process takes at its start, and the least that keeps a container
+// from being killed.
+func countMemoryStep(limit int64) int64 { return min(maxMemoryReserve, limit/16) }
+
+// countMemoryReserve returns the free memory below which the kernel pages out the program's code, and clients wait for
+// that. Containers below 128 MiB can't spare all of it.
+func countMemoryReserve(limit int64) int64 {
+	return max(countMemoryStep(limit), min(maxMemoryReserve, limit/4-maxMemoryReserve))
 }
 
 // guardLastBytes is for a dump that was asked for. That dump is tried however full the disk is, and is ended only when
@@ -34,7 +47,7 @@ func guardLastBytes(dir string) dumpGuard {
 	g := dumpGuard{dir: dir, diskBytes: min(4<<20, int64(measureDisk(dir).AvailBytes)/16)}
 	memory, _ := hostfs.ReadContainerMemory()
 	if memory.KillsAll {
-		g.memoryReserves = 1
+		g.memoryBytes = countMemoryStep(memory.Limit)
 	}
 	return g
 }
@@ -42,7 +55,9 @@ func guardLastBytes(dir string) dumpGuard {
 // guardClients is for an automatic dump, which clients must not notice. With less free space than half of the bytes
 // held, a cache would evict.
 func guardClients(dir string, held int64) dumpGuard {
-	return dumpGuard{dir: dir, diskBytes: CountReservedBytes(measureDisk(dir)) + held/2, memoryReserves: 1}
+	memory, _ := hostfs.ReadContainerMemory()
+	diskBytes := CountReservedBytes(measureDisk(dir)) + held/2
+	return dumpGuard{dir: dir, diskBytes: diskBytes, memoryBytes: countMemoryReserve(memory.Limit)}
 }
 
 // CountReservedBytes returns the disk space that automatic dumps and their copies must leave free. It is three times
@@ -53,7 +68,8 @@ func CountReservedBytes(disk vfs.DiskUsage) int64 { return 3 * min(128<<20, int6
 // dump's process.
 func (g dumpGuard) checkEstimate(keys, held int64) error {
 	g.diskBytes += 2*held + 64*keys
-	g.memoryReserves++
+	memory, _ := hostfs.ReadContainerMemory()
+	g.memoryBytes += countMemoryStep(memory.Limit)
 	return g.check()
 }
 
@@ -61,11 +77,11 @@ func (g dumpGuard) check() error {
 	if int64(measureDisk(g.dir).AvailBytes) < g.diskBytes {
 		return ErrNoRoom
 	}
-	if g.memoryReserves == 0 {
+	if g.memoryBytes == 0 {
 		return nil
 	}
 	memory, limited := hostfs.ReadContainerMemory()
-	if limited && memory.Free < g.memoryReserves*min(16<<20, memory.Limit/16) {
+	if limited && memory.Free < g.memoryBytes {
 		return ErrNoMemory
 	}
 	return nil

@@ -22,3 +22,9 @@ func TestGuardEndsARunningDump(t *testing.T) {
 	newDumper(nil).watchJob(ctx, job, cancel)
 	require.Equal(t, context.Cause(ctx), ErrNoRoom)
 }
+
+func TestAutomaticDumpLeavesRoomForTheCode(t *testing.T) {
+	for limit, reserve := range map[int64]int64{0: 0, 32: 2, 64: 4, 96: 8, 128: 16, 256: 16, 4096: 16} { // in MiB
+		require.Equal(t, countMemoryReserve(limit<<20)>>20, reserve)
+	}
+}

@@ -191,6 +191,7 @@ func (s *Session) TrimBuffers(bytes int) {
 	kept := cap(s.input.buf) + cap(q.out) + slotBytes*len(q.slots) + argumentBytes*cap(s.argv)
 	if kept > bytes && !q.keepsOut {
 		s.Shrink()
+		q.fit() // the session may never be idle
 	}
 }
 

@@ -34,7 +34,7 @@ func (k *keyMemory) exchangeWithRouter(borrowedBytes int64) (spareBytes int64) {
 	return k.countSpareBytes()
 }
 
-// countSpareBytes returns the memory that the router may borrow: the part of the pool that the keys leave of their limit.
+// countSpareBytes returns the memory that the router may borrow. It falls to 0 as the keys reach their limit.
 func (k *keyMemory) countSpareBytes() int64 {
 	usedPart := float64(k.used.Load()) / float64(k.plan.keyBytes(k.excess))
 	return max(0, int64(float64(k.plan.poolBytes(k.excess))*(1-usedPart))-k.archiver)

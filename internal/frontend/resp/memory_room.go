@@ -37,9 +37,9 @@ func (r Room) countSmallBytes() int { return min(smallTransaction, cmp.Or(r.Allo
 const compilerExpansion = 32
 
 // makeCompilerRoom frees garbage before a long script or library is compiled, and returns the memory in which that must
-// succeed. The rest of the room is for new garbage.
+// succeed. The rest of the room, and the sixteenth that the compiler keeps spare, are for new garbage.
 func (c *clientState) makeCompilerRoom(source []byte) int {
-	bytes := min(script.MaxCompilerBytes, max(1, c.room.countWorkBytes()/8*7-len(source))) // the script copies that
+	bytes := min(script.MaxCompilerBytes, max(1, c.room.countWorkBytes()/16*15-len(source))) // the script copies that
 	c.limits.Heap.MakeRoom(min(bytes, compilerExpansion*len(source)))
 	return bytes
 }

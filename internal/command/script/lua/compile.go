@@ -11,16 +11,19 @@ const (
 
 // Compile compiles a program, in bounded time and maxBytes of memory. positions may be nil; see UsesOnlyKeys.
 func Compile(source, chunk string, positions KeyPositions, maxBytes int) (p *Program, err error) {
-	vm := NewFixedVM(maxBytes)
+	vm := &VM{}
+	meter := &fixedMeter{vm, maxBytes}
+	vm.Init(meter, 0)
 	var raised *Error
 	limit := vm.CatchLimit(func() {
 		raised = vm.try(func() {
 			tree := vm.parse(source, chunk)
-			p = vm.compile(tree, source, chunk)
-			p.onlyKeys = positions != nil && usesOnlyKeys(tree, positions)
+			onlyKeys := positions != nil && usesOnlyKeys(tree, positions)
+			p = vm.compile(tree, source, chunk, meter.raiseLimit)
+			p.onlyKeys = onlyKeys
 		})
 	})
-	if limit == MeterLimit && maxBytes < MaxFixedBytes {
+	if limit == MeterLimit && meter.maxBytes < MaxFixedBytes {
 		return nil, errors.New("the code is too large to compile within the router's memory limit; pass data as arguments")
 	}
 	if limit != "" {
@@ -46,6 +49,7 @@ type compilation struct {
 	program   *Program
 	constants map[constantKey]int32
 	depth     int
+	onFreed   func(bytes int) // takes the memory of each compiled part of the tree
 }
 
 type constantKey struct {
@@ -64,10 +68,11 @@ type compiler struct {
 	breaks   jumpList // out of the innermost loop
 }
 
-func (vm *VM) compile(tree *node, source, chunk string) *Program {
+// compile consumes the tree, so that the code can take its memory.
+func (vm *VM) compile(tree *node, source, chunk string, onFreed func(bytes int)) *Program {
 	// Names refer to the source, which may be half of the string that it keeps in memory.
 	p := &Program{chunk: chunk, bytes: containerSize[Program]() + 2*heapSize(len(source)+len(chunk))}
-	root := compiler{compilation: &compilation{vm: vm, program: p, constants: map[constantKey]int32{}}}
+	root := compiler{compilation: &compilation{vm: vm, program: p, constants: map[constantKey]int32{}, onFreed: onFreed}}
 	p.main = function{object: vm.newObject(), code: root.compileFunction(tree)}
 	p.bytes += sliceSize(p.constants)
 	return p
@@ -92,6 +97,17 @@ func (c *compiler) compileFunction(n *node) *prototype {
 	c.program.bytes += heapSize(sizeOf[prototype]()) + sliceSize(code.instructions) + sliceSize(code.lines) +
 		sliceSize(code.names) + sliceSize(code.inner) + sliceSize(code.captures)
 	return code
+}
+
+// consumeChildren compiles the children of a node in order, and frees each when it is done.
+func (c *compiler) consumeChildren(parent *node, compileChild func(child *node, isLast bool)) {
+	children := parent.children
+	parent.children = nil
+	for i, child := range children {
+		compileChild(child, i == len(children)-1)
+		children[i] = nil
+		child.walk(func(n *node) { c.onFreed(n.size()) })
+	}
 }
 
 // descend enters a level of the tree. The caller decrements depth when it leaves.

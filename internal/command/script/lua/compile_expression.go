@@ -212,8 +212,8 @@ func (c *compiler) pushTable(n *node) {
 	t, start := c.reserve(1), c.here()
 	c.emit(n, opNewTable, t, 0, 0)
 	var elements, stored, pairs int32
-	for i, item := range n.children {
-		last, pending := i == len(n.children)-1, elements-stored
+	c.consumeChildren(n, func(item *node, last bool) {
+		pending := elements - stored
 		switch free := c.free; {
 		case item.kind == pairNode:
 			x := c.operands(item.children...)
@@ -230,6 +230,6 @@ func (c *compiler) pushTable(n *node) {
 			c.emit(item, opSetElements, t, pending, stored)
 			c.free, stored = t+1, elements
 		}
-	}
+	})
 	c.code.instructions[start].b, c.code.instructions[start].c = elements, pairs
 }

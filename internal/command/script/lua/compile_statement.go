@@ -34,9 +34,7 @@ func (c *compiler) compileStatement(n *node) {
 
 // compileStatements compiles a block, and keeps the registers of its variables.
 func (c *compiler) compileStatements(block *node) {
-	for _, n := range block.children {
-		c.compileStatement(n)
-	}
+	c.consumeChildren(block, func(n *node, _ bool) { c.compileStatement(n) })
 }
 
 func (c *compiler) compileAssignment(at, target, value *node) {

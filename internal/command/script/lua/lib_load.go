@@ -37,7 +37,7 @@ func loadPieces(c Call) int {
 func (c Call) load(chunk string, read func() string) int {
 	err := c.try(func() {
 		source := read()
-		c.Push(Value{o: &c.compile(c.parse(source, chunk), source, chunk).main})
+		c.Push(Value{o: &c.compile(c.parse(source, chunk), source, chunk, func(int) {}).main})
 	})
 	if err != nil {
 		return c.Return(Nil, err.Value)

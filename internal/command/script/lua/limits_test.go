@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -90,6 +91,30 @@ func TestNesting(t *testing.T) {
 		if _, err := Compile(source, "=test", nil, MaxFixedBytes); err == nil || err.Error() != "test:1: "+errSyntaxDepth {
 			t.Errorf("%.20s: %v", source, err)
 		}
+	}
+}
+
+func TestCodeTakesTheMemoryOfItsTree(t *testing.T) {
+	const room = 37 << 20 // that of a full container of 128 MiB
+	var calls strings.Builder
+	for i := range 50_000 {
+		fmt.Fprintf(&calls, "redis.call('SET', 'key:%d', ARGV[1])\n", i)
+	}
+	for name, source := range map[string]string{
+		"statements": calls.String(),
+		"function":   "local function run()\n" + calls.String() + "end",
+		"table":      "return {" + strings.ReplaceAll(calls.String(), "\n", ",") + "}",
+	} {
+		if _, err := Compile(source, "=test", nil, room); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+		if _, err := Compile(source, "=test", nil, room/4*3); err == nil || !strings.Contains(err.Error(), "memory limit") {
+			t.Errorf("%s, in less room than its tree: %v", name, err)
+		}
+	}
+	if _, err := Compile(calls.String()+strings.Repeat("redis.call('GET', KEYS[1])\n", 20_000), "=test", nil, MaxFixedBytes); err == nil ||
+		!strings.Contains(err.Error(), "too large") {
+		t.Errorf("code that an earlier release can't load: %v", err)
 	}
 }
 

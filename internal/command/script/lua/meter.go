@@ -70,13 +70,17 @@ const fixedSteps = 10_000_000
 // MaxFixedBytes is the memory of a VM without a meter.
 const MaxFixedBytes = 64 << 20
 
-func (m fixedMeter) Work(int) {
+func (m *fixedMeter) Work(int) {
 	if m.vm.Steps() > fixedSteps {
 		m.vm.stop(StepLimit)
 	}
 }
 
-func (m fixedMeter) Hold(bytes int64) bool { return bytes <= int64(m.maxBytes) }
+func (m *fixedMeter) Hold(bytes int64) bool { return bytes <= int64(m.maxBytes) }
+
+// raiseLimit allows for freed memory that stays charged. MaxFixedBytes still applies to the whole charge, so that
+// every router can load a stored library.
+func (m *fixedMeter) raiseLimit(bytes int) { m.maxBytes = min(m.maxBytes+bytes, MaxFixedBytes) }
 
 // SetLimits limits what the run uses from now on.
 func (vm *VM) SetLimits(l Limits) {

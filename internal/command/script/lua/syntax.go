@@ -74,10 +74,23 @@ func (n *node) withoutParens() *node {
 	return n
 }
 
-// walk visits a tree, parents first.
+// size returns the bytes of a node, without those of its children.
+func (n *node) size() int { return sizeOf[node]() + sliceSize(n.children) }
+
+// walk visits a tree in source order, parents first. It does not recurse, because the parser leaves the depth of a
+// chain such as a + b + c unchecked.
 func (n *node) walk(visit func(*node)) {
 	visit(n)
-	for _, child := range n.children {
-		child.walk(visit)
+	unvisited := append(make([][]*node, 0, 16), n.children) // the remaining siblings on each level
+	for len(unvisited) > 0 {
+		top := len(unvisited) - 1
+		if len(unvisited[top]) == 0 {
+			unvisited = unvisited[:top]
+			continue
+		}
+		next := unvisited[top][0]
+		unvisited[top] = unvisited[top][1:]
+		visit(next)
+		unvisited = append(unvisited, next.children)
 	}
 }

@@ -56,7 +56,7 @@ func NewVM(meter Meter, seed uint64) *VM {
 // NewFixedVM returns a VM without a meter, for a run with at most maxBytes of memory.
 func NewFixedVM(maxBytes int) *VM {
 	vm := &VM{}
-	vm.Init(fixedMeter{vm, maxBytes}, 0)
+	vm.Init(&fixedMeter{vm, maxBytes}, 0)
 	return vm
 }
 
@@ -64,7 +64,7 @@ func NewFixedVM(maxBytes int) *VM {
 func (vm *VM) Init(meter Meter, seed uint64) {
 	const freeStackLevels = 16
 	if meter == nil {
-		meter = fixedMeter{vm, MaxFixedBytes}
+		meter = &fixedMeter{vm, MaxFixedBytes}
 	}
 	vm.meter, vm.fuel, vm.stackLevel, vm.random = meter, workInterval, freeStackLevels, scramble(seed)
 	vm.main.stack, vm.main.frames = vm.firstValues[:], vm.firstFrames[:1]

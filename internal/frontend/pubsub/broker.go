@@ -59,7 +59,8 @@ type Broker struct {
 	clients     map[step.ConnID]*client
 	monitors    int
 	bytes       int // memory accounted to subscriptions
-	maxMemory   int // limits SubscriptionMemory
+	memory      int // see SubscriptionMemory
+	maxMemory   int // limits memory
 
 	events   command.EventFilter
 	tracking trackingTable
@@ -119,12 +120,12 @@ const (
 	entryOverhead        = 64
 )
 
-// estimateMemory returns the memory of subscriptions to which that many bytes are accounted, with a reply that lists
-// them.
-func estimateMemory(accounted int) int { return accounted * 11 / 4 }
+// estimateMemory returns the memory of a subscription: its entries in two maps, its name, and the copies of that name
+// in a reply. The rest of such a reply fits into the room for one command.
+func estimateMemory(name string) int { return 2*entryOverhead + len(name)*11/4 }
 
 // SubscriptionMemory estimates the memory of all subscriptions, in bytes.
-func (b *Broker) SubscriptionMemory() int { return estimateMemory(b.bytes) }
+func (b *Broker) SubscriptionMemory() int { return b.memory }
 
 // LimitSubscriptionMemory sets the SubscriptionMemory beyond which Subscribe fails.
 func (b *Broker) LimitSubscriptionMemory(bytes int) { b.maxMemory = bytes }
@@ -137,10 +138,11 @@ func (b *Broker) Subscribe(id step.ConnID, k Kind, name string) bool {
 		return true
 	}
 	size := len(name) + entryOverhead
-	if b.bytes+size > maxSubscriptionBytes || estimateMemory(b.bytes+size) > b.maxMemory {
+	if b.bytes+size > maxSubscriptionBytes || b.memory+estimateMemory(name) > b.maxMemory {
 		return false
 	}
 	b.bytes += size
+	b.memory += estimateMemory(name)
 	if c.subscriptions[k] == nil {
 		c.subscriptions[k] = map[string]struct{}{}
 	}
@@ -160,6 +162,7 @@ func (b *Broker) Unsubscribe(id step.ConnID, k Kind, name string) {
 		return
 	}
 	b.bytes -= len(name) + entryOverhead
+	b.memory -= estimateMemory(name)
 	kv.DeleteEntry(&c.subscriptions[k], &c.peaks[k], name)
 	subscribers := b.subscribers[k][name]
 	if len(subscribers) == 1 {

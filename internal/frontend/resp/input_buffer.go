@@ -37,13 +37,13 @@ func (b *inputBuffer) replace(data []byte) {
 // append adds data after the unparsed bytes. argumentEnd is the end of the argument being received,
 // relative to start, or 0.
 //
-// The buffer doubles, but only to just beyond the end of that argument. So memory grows with the bytes
-// received, not with the length that the client announced. It grows by at least a quarter, or a command with many
-// arguments would be copied for each of them.
+// The buffer gets spare room for as much as it has held, so a pipeline takes little more than one read. For an argument
+// it doubles, but only to just beyond its end. So memory grows with the bytes received, not with the length that the
+// client announced. It grows by at least a quarter, or a command with many arguments would be copied for each of them.
 func (b *inputBuffer) append(data []byte, argumentEnd int) {
 	b.compact()
 	if need := len(b.buf) + len(data); need > cap(b.buf) {
-		capacity := need + min(need, max(maxDoubledBytes, need/4))
+		capacity := need + min(len(b.buf), max(maxDoubledBytes, need/4))
 		if end := b.start + addTrailingRoom(argumentEnd); argumentEnd > 0 && end >= need {
 			capacity = max(wire.ChooseCapacity(need, end, 2), len(b.buf)+len(b.buf)/4)
 		}
@@ -56,7 +56,7 @@ func (b *inputBuffer) append(data []byte, argumentEnd int) {
 }
 
 // maxDoubledBytes is the length above which a buffer grows by less, unless an argument needs more.
-const maxDoubledBytes = 8 << 20
+const maxDoubledBytes = 1 << 20
 
 // The read that completes an argument often has more, such as an option or EXEC. A long argument gets room for that,
 // up to the length of a read, or the last bytes would double its buffer.

@@ -117,15 +117,19 @@ func TestTrimBuffers(t *testing.T) {
 	require.Equal(t, cap(r.s.input.buf)+cap(r.s.replies.out), 0)
 }
 
-func TestBusySessionFreesUnusedSlots(t *testing.T) {
-	const commands = 200
+func TestBusySessionKeepsLittleMoreThanItUses(t *testing.T) {
+	const commands, readBytes = 200, 2000
 	r := newRig(nil)
-	r.feed(slices.Repeat(encodeCommand("SET", "k", "v"), commands))
+	pipeline := slices.Repeat(encodeCommand("SET", "k", "v"), commands)
+	for read := range slices.Chunk(pipeline, readBytes) {
+		r.feed(read)
+		require.Equal(t, cap(r.s.input.buf) < readBytes*5/4, true)
+	}
 	require.Equal(t, r.takeOutput(), strings.Repeat(okReply, commands))
 
 	r.hold = true
 	r.feed(slices.Repeat(encodeCommand("SET", "k", "v"), 3))
-	r.s.TrimBuffers(2000)
+	r.s.TrimBuffers(readBytes)
 	require.Equal(t, len(r.s.replies.slots), 8)
 	r.release()
 	require.Equal(t, r.takeOutput(), strings.Repeat(okReply, 3))

@@ -30,8 +30,11 @@ func (s *Session) SetRoom(r Room) { s.client.room = r }
 
 func (r Room) countWorkBytes() int { return cmp.Or(r.Work, math.MaxInt) }
 
-// countSmallBytes returns the memory that a transaction may take without backpressure.
-func (r Room) countSmallBytes() int { return min(smallTransaction, cmp.Or(r.Allowance, math.MaxInt)) }
+// countSmallBytes returns the memory that a transaction may take without backpressure. That covers a short
+// command on one key.
+func (r Room) countSmallBytes() int {
+	return min(smallTransaction, max(pendingCommandBytes, cmp.Or(r.Allowance, math.MaxInt)))
+}
 
 // compilerExpansion is the memory that the compiler takes for each byte of ordinary code.
 const compilerExpansion = 32

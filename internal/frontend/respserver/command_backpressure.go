@@ -16,7 +16,7 @@ const (
 // twenty bytes takes a hundred times that, so requestBudget, which counts received bytes, does not bound it.
 //
 // A connection may add half of the unused budget to its pipeline. Beyond that it waits for its own replies, and
-// never for another client.
+// never for another client. permitQueue limits the number of such pipelines.
 type commandBudget struct {
 	configured  int64
 	limit, used atomic.Int64

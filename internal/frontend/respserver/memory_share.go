@@ -18,12 +18,12 @@ import (
 const (
 	// connectionBytes is the memory of a connection, with its socket.
 	connectionBytes = 16 << 10
-	// idleConnectionBytes is the memory of one that sends only short commands, one at a time.
+	// idleConnectionBytes is the memory of one that has no pending command, with the least allowance of input.
 	idleConnectionBytes = 7 << 10
 	// exemptStateBytes is the resp.Session.StateBytes that any connection may have.
 	exemptStateBytes = 8 << 10
 	// minAllowance and maxAllowance bound memoryShare.allowance.
-	minAllowance, maxAllowance = 2 << 10, 4 << 20
+	minAllowance, maxAllowance = 512, 4 << 20
 	// maxOutboxBuffer is the largest buffer that a connection's outbox keeps.
 	maxOutboxBuffer = 64 << 10
 
@@ -72,6 +72,7 @@ func (s *Server) fitAllowance() {
 	equalPart := m.total.Load() / allowanceShare / max(1, m.connections.Load())
 	bytes := min(max(equalPart, minAllowance), maxAllowance)
 	m.allowance.Store(bytes)
+	s.permits.limit.Store(max(minPermits, m.total.Load()/allowanceShare/permitBytes))
 	for _, loop := range s.cfg.Loops {
 		loop.LimitReads(int(bytes))
 	}
@@ -104,9 +105,11 @@ func (s *Server) CountBorrowedBytes() int64 {
 	return max(0, s.countPinnedBytes()-(total-total/workShare))
 }
 
-// hasMemoryForConns reports whether that many idle connections fit into the total. An index does not lower that limit.
+// hasMemoryForConns reports whether that many idle connections leave workShare of the router's own total for their
+// commands. An index does not lower that limit.
 func (s *Server) hasMemoryForConns(count int) bool {
-	return int64(count)*idleConnectionBytes <= max(s.memory.total.Load(), s.cfg.Settings.Core.TotalBytes)
+	own := s.cfg.Settings.Core.TotalBytes
+	return int64(count)*idleConnectionBytes <= max(s.memory.total.Load(), own)-own/workShare
 }
 
 // ShareMemory takes step.Effects.TotalBytes and FreeBytes, and fits the budgets for requests and commands to them. The

@@ -119,10 +119,10 @@ func TestManyKeysWaitForTheRequestBudget(t *testing.T) {
 }
 
 func TestConnectionsFollowTotal(t *testing.T) {
-	const fitting = 4
+	const fitting = 3
 	events := make(chan Event, 10)
 	s, _ := startPort(t, func(c *Config) {
-		c.Settings.Core.TotalBytes = fitting * idleConnectionBytes
+		c.Settings.Core.TotalBytes = (fitting + 1) * idleConnectionBytes // a quarter stays free
 		collectEvents(events)(c)
 	})
 	s.ShareMemory(1, 0) // as for an index
@@ -137,7 +137,7 @@ func TestConnectionsFollowTotal(t *testing.T) {
 
 // Each kind of request stays incomplete, or waits for the overdraft. No client then holds more than a few allowances.
 func TestExemptionsFollowTotal(t *testing.T) {
-	const clients, length = 16, 100_000
+	const clients, length, allowance = 16, 100_000, 2 << 10
 	for name, request := range map[string]string{
 		"value":       fmt.Sprintf("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n%s", 2*length, strings.Repeat("v", length)),
 		"transaction": "MULTI\r\n" + strings.Repeat("SET k "+strings.Repeat("v", 1000)+"\r\n", length/1000),
@@ -145,7 +145,7 @@ func TestExemptionsFollowTotal(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, _ := startPort(t, func(c *Config) {
-				c.Settings.Core.TotalBytes, c.Settings.RequestBytes = clients*allowanceShare*minAllowance, 64<<10
+				c.Settings.Core.TotalBytes, c.Settings.RequestBytes = clients*allowanceShare*allowance, 64<<10
 			})
 			other := &openAccount(&s.requests, 1<<20).requestAccount
 			require.Equal(t, s.requests.mayRead(other, nextInput{}), true)
@@ -165,7 +165,7 @@ func TestExemptionsFollowTotal(t *testing.T) {
 					held += in.bytes
 				}
 				c.mu.Unlock()
-				if held > 6*minAllowance {
+				if held > 6*allowance {
 					t.Errorf("a client holds %d bytes", held)
 				}
 			}

@@ -45,6 +45,7 @@ const (
 	multiSpooled    = "an open transaction is on disk"
 	multiStuck      = "the disk takes no more of an open transaction"
 	execThrottled   = "the request budget delays an EXEC"
+	permitDelayed   = "a command waits for another connection's permit"
 	repliesSpooled  = "replies are on disk"
 	tlsSpooled      = "replies for TLS are on disk"
 	jobSpooled      = "replies are on disk while a job awaits its receipt"
@@ -53,7 +54,7 @@ const (
 var rareStates = []string{
 	staleRead, hangUpAwaited, readThrottled, goneWhileHeld, closeLingers, writeDelegated,
 	inputGranted, inputLoaded, inputStuck, endSpooled, pipelineSpooled, repliesSpooled, tlsSpooled, jobSpooled,
-	multiSpooled, multiStuck, execThrottled,
+	multiSpooled, multiStuck, execThrottled, permitDelayed,
 }
 
 // TestConnectionModel runs the real loops, connections, outboxes and sessions over a fake kernel and engine. A seed
@@ -374,6 +375,9 @@ func (m *model) observe() {
 	m.limitRaised = m.limitRaised && len(m.server.requests.mu.waiting) > 0
 	m.checkSpoolBounds()
 	m.checkTurns()
+	if m.seed%13 < 6 { // in place of minPermits, which exceeds the number of clients
+		m.server.permits.limit.Store(int64(1 + m.seed%2))
+	}
 	for _, k := range m.clients {
 		if s := k.conn.mu.session; s.Quitting() && !k.hasQuit {
 			k.hasQuit, k.wasHeld = true, s.State().Paused && m.server.pause.checks.Load() != 0
@@ -390,7 +394,23 @@ func (m *model) observe() {
 		if idle {
 			m.checkGone(k)
 			m.checkWait(k)
+			m.checkPermit(k)
 		}
+	}
+}
+
+// checkPermit requires that a connection of an idle router holds a permit only while it waits for the core, and is in the
+// queue if it lacks nothing else.
+func (m *model) checkPermit(k *modelClient) {
+	c, s := k.conn, k.conn.mu.session
+	awaitsCore := c.awaitsRepliesLocked() && !s.Blocked()
+	switch {
+	case c.ticket.holds && !awaitsCore:
+		m.fail(k, "it holds a permit in state %d, but has no command in the core", c.mu.permit)
+	case c.ticket.waits:
+		m.reached[permitDelayed]++
+	case s.AwaitsPermit() && !awaitsCore && c.out.Pending() == 0 && !c.aborted.Load():
+		m.fail(k, "it needs a permit, but has not asked for one")
 	}
 }
 
@@ -503,7 +523,7 @@ func (m *model) stop() {
 	if m.slowUpload != nil {
 		m.server.requests.charge(m.slowUpload, requestUsage{})
 	}
-	if used := m.server.ClientBytes() + m.server.spool.Size(); used != 0 {
+	if used := m.server.ClientBytes() + m.server.spool.Size() + m.server.permits.mu.held*permitBytes; used != 0 {
 		m.t.Errorf("seed %d: %d bytes of the budgets are still in use", m.seed, used)
 	}
 }

@@ -149,7 +149,7 @@ func (c *Conn) awaitsSpoolLocked() bool {
 // awaitsRouterLocked reports whether the client's input is held up by the router, which applies backpressure or
 // is short of CPU time. A blocking command is no such reason, because the client has chosen to wait.
 func (c *Conn) awaitsRouterLocked() bool {
-	return c.throttled.Load() || !c.mu.session.Blocked() && c.socket.UnreadBytes() > 0
+	return c.throttled.Load() || c.mu.permit == permitAwaited || !c.mu.session.Blocked() && c.socket.UnreadBytes() > 0
 }
 
 // enforceReplyLimit enforces the reply budget's hard limit. It disconnects stalled clients first, and

@@ -64,7 +64,7 @@ var Rows = []Row{
 	{Name: "clients-multi", title: "Clients, each with a `MULTI` of 1 MB", least: 300, most: 600, clients: asMany, send: sendSharedPages},
 	{Name: "clients-value", title: "Clients, each with a value of 2 MB", least: 150, most: 300, clients: asMany, send: sendSharedValue},
 	{Name: "clients-mget", title: "Clients, each with an `MGET` of 10,000 keys", least: 100, most: 200, clients: asMany, fill: streamKeys, send: sendSharedMget},
-	{Name: "clients-pipeline", title: "Clients, each with a pipeline of 1,000 `SET`s", least: 1000, most: 2000, clients: asMany, send: sendShortPipeline},
+	{Name: "clients-pipeline", title: "Clients that together pipeline 2,000,000 `SET`s", least: 2000, most: 8000, clients: asMany, send: sendShortPipeline},
 	{Name: "clients-idle", title: "Connections", least: 4000, most: 8000, clients: asMany, send: sendPause},
 	{Name: "four-multis", title: "Bytes that each of four `MULTI`s writes", least: 4, most: 256, inMB: true, clients: four, send: sendPages},
 	{Name: "four-msets", title: "Keys in each of four `MSET`s", least: 10_000, most: 500_000, clients: four, send: sendMset},
@@ -249,8 +249,8 @@ func sendSharedValue(c *conn, _ int, stamp string) int { return sendValue(c, 2, 
 
 func sendSharedMget(c *conn, _ int, stamp string) int { return sendMget(c, sharedKeys, stamp) }
 
-func sendShortPipeline(c *conn, _ int, stamp string) int {
-	const commands = 1000
+func sendShortPipeline(c *conn, clients int, stamp string) int {
+	commands := 2e6 / clients
 	for i := range commands {
 		c.begin(0, "SET", formatKey(i), stamp)
 	}

@@ -94,6 +94,17 @@ func TestNesting(t *testing.T) {
 	}
 }
 
+// A method call is the deepest link of a chain. The analysis of keys must reach the end of the longest that compiles.
+func TestKeyAnalysisReachesTheDeepestNode(t *testing.T) {
+	noKeys := func(string) (first, last, step int, ok bool) { return 0, 0, 0, true }
+	for root, want := range map[string]bool{"x": true, "_G": false} {
+		p, err := Compile("return "+root+strings.Repeat(":f()", maxTreeDepth-10), "=test", noKeys, MaxFixedBytes)
+		if err != nil || p.UsesOnlyKeys() != want {
+			t.Errorf("%s: %v", root, err)
+		}
+	}
+}
+
 func TestCodeTakesTheMemoryOfItsTree(t *testing.T) {
 	const room = 37 << 20 // that of a full container of 128 MiB
 	var calls strings.Builder

@@ -77,20 +77,18 @@ func (n *node) withoutParens() *node {
 // size returns the bytes of a node, without those of its children.
 func (n *node) size() int { return sizeOf[node]() + sliceSize(n.children) }
 
-// walk visits a tree in source order, parents first. It does not recurse, because the parser leaves the depth of a
-// chain such as a + b + c unchecked.
-func (n *node) walk(visit func(*node)) {
+// maxWalkDepth exceeds the depth of any tree that compiles. The parser does not limit that of a chain such as a + b + c.
+const maxWalkDepth = 3 * maxTreeDepth
+
+// walk visits a tree down to maxWalkDepth, parents first.
+func (n *node) walk(visit func(*node)) { n.walkLevels(visit, maxWalkDepth) }
+
+func (n *node) walkLevels(visit func(*node), levels int) {
+	if levels == 0 {
+		return
+	}
 	visit(n)
-	unvisited := append(make([][]*node, 0, 16), n.children) // the remaining siblings on each level
-	for len(unvisited) > 0 {
-		top := len(unvisited) - 1
-		if len(unvisited[top]) == 0 {
-			unvisited = unvisited[:top]
-			continue
-		}
-		next := unvisited[top][0]
-		unvisited[top] = unvisited[top][1:]
-		visit(next)
-		unvisited = append(unvisited, next.children)
+	for _, child := range n.children {
+		child.walkLevels(visit, levels-1)
 	}
 }

@@ -68,13 +68,13 @@ func isRefusal(prefix []byte) bool {
 	return false
 }
 
-// MustReturnJobs reports whether the store has refused a command since a script took a job, or a pause has dropped
-// a command of any worker. If a job is unconfirmed, the caller must end the connection, which returns it.
+// MustReturnJobs reports whether the store has refused a command since a script took a job, or the session has
+// dropped a command of any worker. If a job is unconfirmed, the caller must end the connection, which returns it.
 func (s *Session) MustReturnJobs() bool { return s.client.jobs.move == mustReturn }
 
 // AwaitsMove reports whether a script has taken a job, and the store has yet to answer a later command.
 func (s *Session) AwaitsMove() bool {
-	pending := s.replies.len() > 0 && !s.Blocked() || s.dispatcher.wait == waitPause
+	pending := s.replies.len() > 0 && !s.Blocked() || s.dispatcher.wait == waitPause || s.dispatcher.awaitsMemory()
 	return s.client.jobs.move == moving && pending
 }
 
@@ -145,7 +145,9 @@ func (s *Session) TakeWrite() bool {
 
 // IsServedSincePop reports whether the store has answered every command since the last pop, and has refused none.
 // Otherwise a worker may have dropped its job, and its last write may only record its own exit.
-func (s *Session) IsServedSincePop() bool { return !s.client.jobs.refused && s.replies.len() == 0 }
+func (s *Session) IsServedSincePop() bool {
+	return !s.client.jobs.refused && s.replies.len() == 0 && !s.dispatcher.awaitsMemory()
+}
 
 // HasBufferedCommands reports whether earlier input still waits to be executed.
 func (s *Session) HasBufferedCommands() bool { return s.parked }

@@ -249,3 +249,18 @@ func TestFitInput(t *testing.T) {
 	require.Equal(t, r.takeOutput(), okReply+okReply)
 	require.Equal(t, r.call("STRLEN", "b"), ":30000\r\n")
 }
+
+// A script has taken a job, and the command that stores it again waits for memory.
+func TestWaitingCommandKeepsItsJobUnconfirmed(t *testing.T) {
+	for name, command := range map[string]string{"permit": "LPUSH q job", "admission": "MSET" + strings.Repeat(" k v", 100)} {
+		r := newRig(nil)
+		r.s.client.jobs.move = moving
+		r.s.SetRoom(Room{Allowance: 512})
+		r.s.SetPermit(name != "permit")
+		require.Equal(t, len(r.s.Feed([]byte(command+"\r\n"), nil)), 0)
+		require.Equal(t, r.s.AwaitsMove(), true)
+		require.Equal(t, r.s.IsServedSincePop(), false)
+		r.s.Quit()
+		require.Equal(t, r.s.MustReturnJobs(), true)
+	}
+}

@@ -43,15 +43,21 @@ func (q *replyQueue) pendingBytes() int { return q.commandBytes + q.extraKeys*pe
 // LimitCommands makes the next command wait while CommandBytes exceeds bytes. 0 means no limit.
 func (s *Session) LimitCommands(bytes int) { s.replies.commandLimit = bytes }
 
-// SetPermit decides whether commands on keys may start. One that was admitted needs no permit.
-func (s *Session) SetPermit(has bool) { s.client.lacksPermit = !has }
+// SetPermit decides whether commands on keys may start. One that was admitted needs no permit. Nor does a client that
+// has hung up, because only the core can drop its commands.
+func (s *Session) SetPermit(has bool) { s.client.lacksPermit = !has && !s.HasHungUp() }
+
+// AwaitsKeys reports whether the next reply is that of a command on keys.
+func (s *Session) AwaitsKeys() bool {
+	return s.replies.len() > 0 && s.replies.at(s.replies.head).cmd.needsPermit()
+}
 
 // AwaitsPermit reports whether the next command waits for SetPermit.
 func (s *Session) AwaitsPermit() bool {
 	return s.dispatcher.wait == waitPermit && s.client.lacksPermit && !s.client.quitting
 }
 
-func (c *commandSpec) needsPermit() bool { return c.keyCommand != nil || c.atomic }
+func (c *commandSpec) needsPermit() bool { return c != nil && (c.keyCommand != nil || c.atomic) }
 
 // maxPendingRequestBytes limits a connection's part of the servers' lanes, in which other clients' commands wait
 // behind its values. Two commands of any length may be pending, so that the transfer of one overlaps the other's sync.

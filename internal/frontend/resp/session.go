@@ -131,7 +131,12 @@ func (s *Session) Closing() bool {
 }
 
 // Quit makes the session reply to its pending commands and read no more input.
-func (s *Session) Quit() { s.client.quitting = true }
+func (s *Session) Quit() {
+	s.client.quitting = true
+	if s.dispatcher.awaitsMemory() {
+		s.client.jobs.move = mustReturn // the command may be the worker's record of its job
+	}
+}
 
 // Quitting reports whether the session starts no more commands.
 func (s *Session) Quitting() bool { return s.client.quitting }
@@ -150,6 +155,7 @@ func (s *Session) holdsCommand() bool {
 // that would wait for others ends the session instead: it takes nothing, and neither it nor a later one runs.
 func (s *Session) HangUp() {
 	s.peer = max(s.peer, peerHungUp)
+	s.client.lacksPermit = false
 	s.dropHeldCommands()
 }
 
@@ -160,7 +166,7 @@ func (s *Session) HasHungUp() bool { return s.peer >= peerHungUp }
 // commands received.
 func (s *Session) End() {
 	s.peer = peerEnded
-	s.dropHeldCommands()
+	s.HangUp()
 }
 
 // InputEnded reports whether End was called.

@@ -16,8 +16,9 @@ const (
 // lets each have one, and thousands of those would exceed a small total. The queue is unused while there are no more
 // connections than permits.
 //
-// A connection holds a permit only while it waits for the core, so no client can delay another. Commands without keys,
-// such as PING and SCRIPT KILL, need none.
+// A connection holds a permit only while it waits for the core, and never for a client. But if the commands of all
+// holders wait for a locked key or a silent server, those on other keys wait too. Commands without keys, such as PING
+// and SCRIPT KILL, need no permit.
 type permitQueue struct {
 	limit atomic.Int64
 	mu    struct {
@@ -110,22 +111,27 @@ func (c *Conn) usePermitLocked() {
 // requestPermitLocked gets a permit for a command that waits for one, once the earlier commands are done.
 func (c *Conn) requestPermitLocked() {
 	c.settlePermitLocked()
-	mayRequest := c.mu.permit == permitNone && c.mu.session.AwaitsPermit()
-	if !mayRequest && c.mu.permit != permitAwaited {
-		return
-	}
-	c.mu.permit = permitAwaited
-	if c.server.permits.acquire(&c.ticket) {
+	switch {
+	case c.mu.permit == permitReserved, c.mu.permit == permitInUse:
+	case !c.mu.session.AwaitsPermit():
+		c.releasePermitLocked()
+	case c.server.permits.acquire(&c.ticket):
 		c.mu.permit = permitReserved
 		c.mu.session.SetPermit(true)
+	default:
+		c.mu.permit = permitAwaited
 	}
 }
 
 // settlePermitLocked releases a permit whose commands no longer wait for the core.
 func (c *Conn) settlePermitLocked() {
-	if c.mu.permit == permitInUse && (!c.awaitsRepliesLocked() || c.mu.session.Blocked()) {
+	if c.mu.permit == permitInUse && !c.awaitsKeysLocked() {
 		c.releasePermitLocked()
 	}
+}
+
+func (c *Conn) awaitsKeysLocked() bool {
+	return c.awaitsRepliesLocked() && c.mu.session.AwaitsKeys() && !c.mu.session.Blocked()
 }
 
 func (c *Conn) releasePermitLocked() {

@@ -107,8 +107,10 @@ func requireNoPermits(t *testing.T, s *Server) {
 	})
 }
 
-func TestClientsThatWaitForOthersHoldNoPermit(t *testing.T) {
-	for name, request := range map[string]string{"blocked": "BLPOP q 0\r\n", "paused": "SET k v\r\n", "uploading": "SET k"} {
+func TestOnlyRunningCommandsOnKeysHoldPermits(t *testing.T) {
+	for name, request := range map[string]string{
+		"blocked": "BLPOP q 0\r\n", "paused": "SET k v\r\n", "uploading": "SET k", "without keys": "DBSIZE\r\n",
+	} {
 		t.Run(name, func(t *testing.T) {
 			s, engine, crowd := startCrowdedPort(t)
 			other := dial(t, s)
@@ -129,8 +131,9 @@ func TestClientsThatWaitForOthersHoldNoPermit(t *testing.T) {
 	}
 }
 
-func TestKilledClientsReturnTheirPermits(t *testing.T) {
-	s, engine, crowd := startCrowdedPort(t)
+// fillPermitQueue returns a port with more commands than permits, whose engine does not reply.
+func fillPermitQueue(t *testing.T) (s *Server, engine *mapEngine, crowd []*testClient) {
+	s, engine, crowd = startCrowdedPort(t)
 	engine.holdReplies()
 	for _, k := range crowd {
 		k.send("SET k v\r\n")
@@ -139,6 +142,21 @@ func TestKilledClientsReturnTheirPermits(t *testing.T) {
 		_, waiting := countPermits(s)
 		return waiting == len(crowd)-minPermits
 	})
+	return s, engine, crowd
+}
+
+func TestCommandsOfClosedClientsReachTheCore(t *testing.T) {
+	s, engine, crowd := fillPermitQueue(t)
+	for _, k := range crowd {
+		k.conn.Close()
+	}
+	require.Eventually(t, "all commands", func() bool { return len(engine.arrived) == len(crowd) })
+	engine.release()
+	requireNoPermits(t, s)
+}
+
+func TestKilledClientsReturnTheirPermits(t *testing.T) {
+	s, _, _ := fillPermitQueue(t)
 	for _, c := range s.connections() {
 		c.close(reasonIdle)
 	}

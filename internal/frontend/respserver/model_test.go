@@ -403,7 +403,7 @@ func (m *model) observe() {
 // queue if it lacks nothing else.
 func (m *model) checkPermit(k *modelClient) {
 	c, s := k.conn, k.conn.mu.session
-	awaitsCore := c.awaitsRepliesLocked() && !s.Blocked()
+	awaitsCore := c.awaitsKeysLocked()
 	switch {
 	case c.ticket.holds && !awaitsCore:
 		m.fail(k, "it holds a permit in state %d, but has no command in the core", c.mu.permit)

@@ -122,7 +122,7 @@ const (
 
 // estimateMemory returns the memory of a subscription: its entries in two maps, its name, and the copies of that name
 // in a reply. The rest of such a reply fits into the room for one command.
-func estimateMemory(name string) int { return 2*entryOverhead + len(name)*11/4 }
+func estimateMemory(name string) int { return entryOverhead*5/2 + len(name)*11/4 }
 
 // SubscriptionMemory estimates the memory of all subscriptions, in bytes.
 func (b *Broker) SubscriptionMemory() int { return b.memory }

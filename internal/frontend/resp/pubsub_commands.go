@@ -41,7 +41,7 @@ func (h *pubsubHandler) subscribe(c *call) {
 			b = appendError(b, errSubscriptionLimit)
 			break
 		}
-		b = appendConfirmation(b, c, k, name)
+		b = appendConfirmation(b, c, name, c.client.countConfirmed(k))
 	}
 	c.push(b)
 }
@@ -51,17 +51,21 @@ func (h *pubsubHandler) unsubscribe(c *call) {
 	if len(names) == 0 {
 		h.host.WithBroker(func(broker *pubsub.Broker) { names = broker.SubscriptionNames(c.client.id, k) })
 	}
-	from := len(b)
-	b = c.growForNames(b, names, len("*3\r\n$12\r\npunsubscribe\r\n$1000\r\n\r\n:100000\r\n"))
-	for _, name := range names {
+	remaining := make([]int32, len(names))
+	for i, name := range names {
 		h.host.WithBroker(func(broker *pubsub.Broker) {
 			broker.Unsubscribe(c.client.id, k, name)
 			c.client.countSubscriptions(broker)
 		})
-		b = appendConfirmation(b, c, k, []byte(name))
+		remaining[i] = c.client.countConfirmed(k)
+	}
+	from := len(b) // the reply is built last, so that it can take the memory of the subscriptions
+	b = c.growForNames(b, names, len("*3\r\n$12\r\npunsubscribe\r\n$1000\r\n\r\n:100000\r\n"))
+	for i, name := range names {
+		b = appendConfirmation(b, c, []byte(name), remaining[i])
 	}
 	if len(names) == 0 {
-		b = appendConfirmation(b, c, k, nil)
+		b = appendConfirmation(b, c, nil, c.client.countConfirmed(k))
 	}
 	c.push(b)
 	if c.inPlace && !c.nested {
@@ -87,20 +91,23 @@ func (c *clientState) countSubscriptions(b *pubsub.Broker) {
 	c.updateChecks()
 }
 
-// appendConfirmation appends the message that confirms a subscribe or unsubscribe. It carries the number of
-// remaining subscriptions, with channels and patterns counted together.
-func appendConfirmation(b []byte, c *call, k pubsub.Kind, name []byte) []byte {
-	t := &c.client.Subscriptions
+// countConfirmed returns the number of subscriptions that a confirmation carries. Channels and patterns count together.
+func (c *clientState) countConfirmed(k pubsub.Kind) int32 {
+	if k == pubsub.Shard {
+		return int32(c.Subscriptions.Shards)
+	}
+	return int32(c.Subscriptions.Channels + c.Subscriptions.Patterns)
+}
+
+// appendConfirmation appends the message that confirms a subscribe or unsubscribe.
+func appendConfirmation(b []byte, c *call, name []byte, count int32) []byte {
 	b = appendBulkString(appendPush(b, 3, c.client.Resp3), c.cmd.name)
 	if name == nil {
 		b = appendNull(b, c.client.Resp3)
 	} else {
 		b = appendBulk(b, name)
 	}
-	if k == pubsub.Shard {
-		return appendInt(b, int64(t.Shards))
-	}
-	return appendInt(b, int64(t.Channels+t.Patterns))
+	return appendInt(b, int64(count))
 }
 
 func (h *pubsubHandler) publish(c *call) {

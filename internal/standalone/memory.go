@@ -45,7 +45,8 @@ func (m memoryPlan) keyBytes(taken int64) int64 {
 }
 
 // loanMarginBytes returns the unused memory for keys that transactions leave free. A transaction of many keys can take a
-// quarter more than it counts, and below maxSmall the buffers of a busy store leave no room for that.
+// quarter more than it counts, and below maxSmall the buffers of a busy store leave no room for that. Once keys
+// have taken the margin, the budgets for requests and the clients' caches leave it free instead.
 func (m memoryPlan) loanMarginBytes() int64 { return int64(max(0, maxSmall-m) / 32 * 3) }
 
 // archiverBytes returns the memory for the process that writes an archive, or follows it in a standby. That

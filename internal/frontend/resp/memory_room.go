@@ -191,7 +191,7 @@ var slotBytes = int(reflect.TypeFor[slot]().Size())
 // TrimBuffers frees the buffers that the session keeps for reuse, if they exceed that many bytes.
 func (s *Session) TrimBuffers(bytes int) {
 	q := &s.replies
-	kept := cap(s.input.buf) + cap(q.out) + slotBytes*len(q.slots) + argumentBytes*cap(s.argv)
+	kept := cap(s.input.buf) + cap(q.out) + slotBytes*len(q.slots) + argumentBytes*cap(s.argv) + spanBytes*cap(s.parser.args)
 	if kept > bytes && !q.keepsOut {
 		s.Shrink()
 		q.fit() // the session may never be idle

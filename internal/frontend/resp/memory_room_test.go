@@ -264,3 +264,15 @@ func TestWaitingCommandKeepsItsJobUnconfirmed(t *testing.T) {
 		require.Equal(t, r.s.MustReturnJobs(), true)
 	}
 }
+
+func TestPositionsOfArgumentsAreCountedAndFreed(t *testing.T) {
+	const keys = 1000
+	r := newRig(nil)
+	command := encodeCommand(strings.Fields("MGET" + strings.Repeat(" k", keys))...)
+	r.feed(command[:len(command)-1])
+	require.Equal(t, r.s.HeldBytes() >= len(command)+spanBytes*(keys-1), true)
+	r.feed(command[len(command)-1:])
+	r.takeOutput()
+	r.s.TrimBuffers(1000)
+	require.Equal(t, cap(r.s.parser.args), 0)
+}

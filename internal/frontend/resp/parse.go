@@ -32,6 +32,8 @@ const (
 
 type span struct{ from, to int }
 
+const spanBytes = 16
+
 // parser is an incremental parser of commands, either inline or as an array of bulk strings. The input may
 // be split at any byte.
 //
@@ -68,6 +70,21 @@ func (p *parser) reset() {
 // dropLongSpans frees the positions of a command's arguments, if they are many.
 func (p *parser) dropLongSpans() {
 	if cap(p.args) > maxIdleArguments {
+		p.args = nil
+	}
+}
+
+// heldBytes returns the memory for the positions of a partial command's arguments.
+func (p *parser) heldBytes() int {
+	if len(p.args) == 0 {
+		return 0
+	}
+	return spanBytes * cap(p.args)
+}
+
+// shrink frees that memory between commands.
+func (p *parser) shrink() {
+	if len(p.args) == 0 {
 		p.args = nil
 	}
 }

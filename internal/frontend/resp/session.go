@@ -193,7 +193,7 @@ func (s *Session) HasPartialCommand() bool {
 // HeldBytes returns the memory used by commands that have no reply yet, and by replies that wait
 // behind an earlier one.
 func (s *Session) HeldBytes() int {
-	return s.input.heldBytes() + s.replies.requestBytes + s.replies.queuedBytes + s.TransactionBytes()
+	return s.input.heldBytes() + s.parser.heldBytes() + s.replies.requestBytes + s.replies.queuedBytes + s.TransactionBytes()
 }
 
 // CountMissingBytes returns the bytes that complete the argument being received.
@@ -273,6 +273,7 @@ func (s *Session) State() State {
 
 // Shrink frees the buffers of an idle session.
 func (s *Session) Shrink() {
+	s.parser.shrink()
 	if s.replies.len() > 0 || s.requests.multiRound != nil {
 		return
 	}

@@ -40,16 +40,18 @@ func (k *keyMemory) countSpareBytes() int64 {
 	return max(0, int64(float64(k.plan.poolBytes(k.excess))*(1-usedPart))-k.archiver)
 }
 
-// newShare returns the quota.Share of one of count servers, whose keys together get at least guaranteed bytes.
+// newShare returns the quota.Share of one of count servers, whose keys together get at least guaranteed bytes, less
+// what clients have borrowed.
 func (k *keyMemory) newShare(guaranteed int64, count int) quota.Share {
 	var reported int64
 	return func(keyBytes int64) quota.Room {
 		k.used.Add(keyBytes - reported)
 		reported = keyBytes
 		children := k.countChildBytes()
-		borrowed := k.borrowed.Load() // unlike a transaction, clients may never return it
+		keys := max(guaranteed, k.plan.keyBytes(k.excess+children))
+		keys -= k.borrowed.Load() // unlike a transaction, clients may never return it
 		return quota.Room{
-			Keys:  splitKeyBytes(max(guaranteed, k.plan.keyBytes(k.excess+children+borrowed)), count),
+			Keys:  splitKeyBytes(keys, count),
 			Cache: k.plan.cacheRoom(liveHeap.Load(), children) / int64(count),
 		}
 	}

@@ -41,7 +41,7 @@ func TestClientsTakeWhatTheyBorrowFromKeys(t *testing.T) {
 	s.Memory, s.Core.TotalBytes = 256<<20, 80<<20
 	k := newKeyMemory(&s)
 	share := k.newShare(k.plan.usualKeyBytes(), 1)
-	for borrowed, keys := range map[int64]int64{0: 104, 20: 84, 78: 64} { // in MiB
+	for borrowed, keys := range map[int64]int64{0: 104, 20: 84, 78: 26, 100: 16} { // in MiB
 		k.exchangeWithRouter(borrowed << 20)
 		require.Equal(t, share(0).Keys>>20, keys)
 	}

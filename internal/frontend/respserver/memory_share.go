@@ -81,9 +81,12 @@ func (s *Server) fitAllowance() {
 // countRoom returns the memory for one command, and that by which subscriptions and state may still grow.
 func (m *memoryShare) countRoom() (work, growth int64) {
 	total := m.total.Load()
-	work = max(total-m.subscriptions.Load()-m.state.Load(), total/workShare)
-	return work, work - total/workShare
+	work = max(total-m.countTableBytes(), total/workShare)
+	return work, max(0, work-max(total/workShare, idleConnectionBytes*m.connections.Load()))
 }
+
+// countTableBytes returns the memory of subscriptions and state.
+func (m *memoryShare) countTableBytes() int64 { return m.subscriptions.Load() + m.state.Load() }
 
 // ClientBytes returns the value for step.Effects.ClientBytes.
 func (s *Server) ClientBytes() int64 {
@@ -91,25 +94,23 @@ func (s *Server) ClientBytes() int64 {
 }
 
 // ClientTableBytes returns the value for step.Effects.ClientTableBytes.
-func (s *Server) ClientTableBytes() int64 { return s.countPinnedBytes() + s.memory.caches.Load() }
-
-// countPinnedBytes returns the part of ClientTableBytes that only the clients can free.
-func (s *Server) countPinnedBytes() int64 {
+func (s *Server) ClientTableBytes() int64 {
 	m := &s.memory
-	return connectionBytes*m.connections.Load() + m.state.Load() + m.subscriptions.Load()
+	return connectionBytes*m.connections.Load() + m.countTableBytes() + m.caches.Load()
 }
 
-// CountBorrowedBytes returns the pinned memory beyond its share of the router's own total.
+// CountBorrowedBytes returns the memory that only the clients can free, beyond its share of the router's own total.
 func (s *Server) CountBorrowedBytes() int64 {
-	total := s.cfg.Settings.Core.TotalBytes
-	return max(0, s.countPinnedBytes()-(total-total/workShare))
+	own, m := s.cfg.Settings.Core.TotalBytes, &s.memory
+	return max(0, idleConnectionBytes*m.connections.Load()+m.countTableBytes()-(own-own/workShare))
 }
 
-// hasMemoryForConns reports whether that many idle connections leave workShare of the router's own total for their
-// commands. An index does not lower that limit.
+// hasMemoryForConns reports whether that many idle connections fit into the total. They leave workShare of the router's
+// own total to commands, or else room for subscriptions and state. Neither those nor an index take the last such share.
 func (s *Server) hasMemoryForConns(count int) bool {
-	own := s.cfg.Settings.Core.TotalBytes
-	return int64(count)*idleConnectionBytes <= max(s.memory.total.Load(), own)-own/workShare
+	own, m := s.cfg.Settings.Core.TotalBytes, &s.memory
+	room := max(m.total.Load(), own) - max(own/workShare, m.countTableBytes())
+	return int64(count)*idleConnectionBytes <= max(room, own/workShare)
 }
 
 // ShareMemory takes step.Effects.TotalBytes and FreeBytes, and fits the budgets for requests and commands to them. The

@@ -135,6 +135,33 @@ func TestConnectionsFollowTotal(t *testing.T) {
 	dial(t, s).expect("PING", "+PONG")
 }
 
+func TestConnectionsAndSubscriptionsShareTotal(t *testing.T) {
+	const total, fitting = 40 * idleConnectionBytes, 30
+	subscribe := func(s *Server) (bytes int) {
+		s.fitTables()
+		s.withBroker(func(b *pubsub.Broker) {
+			for i := 0; b.Subscribe(1, pubsub.Channel, fmt.Sprint(i)); i++ {
+			}
+			bytes = b.SubscriptionMemory()
+		})
+		return bytes
+	}
+	connect := func(s *Server, n int) {
+		for range n {
+			dial(t, s).expect("PING", "+PONG")
+		}
+	}
+	s, _ := startPort(t, func(c *Config) { c.Settings.Core.TotalBytes = total })
+	connect(s, fitting)
+	require.Equal(t, subscribe(s)/idleConnectionBytes, 9)
+	require.Equal(t, s.CountBorrowedBytes()/idleConnectionBytes, 9)
+
+	s, _ = startPort(t, func(c *Config) { c.Settings.Core.TotalBytes = total })
+	require.Equal(t, subscribe(s)/idleConnectionBytes, fitting-1)
+	connect(s, 10)
+	dial(t, s).want("-ERR max number of clients reached")
+}
+
 // Each kind of request stays incomplete, or waits for the overdraft. No client then holds more than a few allowances.
 func TestExemptionsFollowTotal(t *testing.T) {
 	const clients, length, allowance = 16, 100_000, 2 << 10

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
@@ -50,6 +51,11 @@ func (f *Fetch) Run() {
 	f.missing = 0
 }
 
+// dropFinished frees the values that have been read.
+func (f *Fetch) dropFinished() {
+	f.values = slices.DeleteFunc(f.values, func(v fetchedValue) bool { return v.read == nil })
+}
+
 // DeferredRequest is a request that waits for values from disk. Call Run on another goroutine, then pass
 // the request to Session.Resume.
 type DeferredRequest struct {
@@ -59,6 +65,9 @@ type DeferredRequest struct {
 
 // deferRequest sets a request aside, without a response, until its values have been read.
 func (s *Session) deferRequest(f *wire.Frame) {
+	if f.Type == wire.Read { // its value has moved, and a key that is often written would leave any number of them
+		s.fetch.dropFinished()
+	}
 	l := &DeferredRequest{Fetch: s.fetch, frame: *f}
 	l.frame.Key, l.frame.Value, l.frame.Uses = bytes.Clone(f.Key), nil, false
 	s.deferred, s.fetch = append(s.deferred, l), Fetch{}

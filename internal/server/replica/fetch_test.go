@@ -127,3 +127,18 @@ func (p *peer) deferredResponse() wire.Frame {
 	}
 	return all[0]
 }
+
+func TestDeferredReadKeepsNoReplacedValue(t *testing.T) {
+	p := admittedBy(t, coldStore{memstore.New()})
+	p.send(set(keyA, 5, "a")).send(get(keyA)).handle()
+	for version := uint64(6); version < 10; version++ {
+		late := p.session.TakeDeferred()
+		require.Equal(t, len(late), 1)
+		require.Equal(t, late[0].HasRun(), false)
+		late[0].Run()
+		p.send(set(keyA, version, "b")).handle()
+		p.sync()
+		p.session.Resume(late[0], &p.out)
+	}
+	expect(t, "the deferred read", p.resumeAll(p.session.TakeDeferred()), `2 read status=0 v9 "b"`)
+}

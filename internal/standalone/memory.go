@@ -11,6 +11,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/router"
 	"github.com/distributedstorage/ds/internal/server/store/quota"
+	"github.com/distributedstorage/ds/internal/sys/heaproom"
 )
 
 // memoryPlan is the memory limit of the process in bytes. Its methods divide it.
@@ -111,11 +112,9 @@ func (m memoryPlan) shrinkCaches(r *router.Router) {
 // windowBytes limits the writes that an import has in progress.
 func (m memoryPlan) windowBytes() int { return int(m / 128) }
 
-// heapBytes returns the least limit with which the garbage collector does not run all the time. It allows for
-// the runtime's own memory, fragmentation and some garbage.
+// heapBytes returns the least limit with which the garbage collector does not run all the time.
 func (m memoryPlan) heapBytes(live int64) int64 {
-	const runtimeBytes = 7 << 20
-	return min(live+live/16+runtimeBytes+int64(m/32), int64(m-dumpBytes))
+	return min(heaproom.CountNeededBytes(live, int64(m)), int64(m-dumpBytes))
 }
 
 // heapLimit returns the Go runtime's memory limit, given its usual value and the bytes that child processes may use.

@@ -9,6 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/frontend/pubsub"
 	"github.com/distributedstorage/ds/internal/frontend/resp"
+	"github.com/distributedstorage/ds/internal/sys/heaproom"
 )
 
 // The tables that clients fill have shares of the router's total. Caches also give way when no memory is free. The
@@ -20,6 +21,8 @@ const (
 	connectionBytes = 16 << 10
 	// idleConnectionBytes is the memory of one that has no pending command, with the least allowance of input.
 	idleConnectionBytes = 7 << 10
+	// socketBytes is the part of that in the kernel.
+	socketBytes = 2 << 10
 	// exemptStateBytes is the resp.Session.StateBytes that any connection may have.
 	exemptStateBytes = 8 << 10
 	// minAllowance and maxAllowance bound memoryShare.allowance.
@@ -99,18 +102,23 @@ func (s *Server) ClientTableBytes() int64 {
 	return connectionBytes*m.connections.Load() + m.countTableBytes() + m.caches.Load()
 }
 
-// CountBorrowedBytes returns the memory that only the clients can free, beyond its share of the router's own total.
+// CountBorrowedBytes returns the memory that only the clients can free, beyond what countRoom allows in the router's own
+// total.
 func (s *Server) CountBorrowedBytes() int64 {
 	own, m := s.cfg.Settings.Core.TotalBytes, &s.memory
-	return max(0, idleConnectionBytes*m.connections.Load()+m.countTableBytes()-(own-own/workShare))
+	return max(0, m.countTableBytes()+max(own/workShare, idleConnectionBytes*m.connections.Load())-own)
 }
 
-// hasMemoryForConns reports whether that many idle connections fit into the total. They leave workShare of the router's
-// own total to commands, or else room for subscriptions and state. Neither those nor an index take the last such share.
+// hasMemoryForConns reports whether that many idle connections fit into the total. Neither an index nor the clients'
+// tables take the last workShare of it. If they take that share of the router's own total, the process must also
+// have the memory now: idle connections fit there, but busy ones may not.
 func (s *Server) hasMemoryForConns(count int) bool {
-	own, m := s.cfg.Settings.Core.TotalBytes, &s.memory
-	room := max(m.total.Load(), own) - max(own/workShare, m.countTableBytes())
-	return int64(count)*idleConnectionBytes <= max(room, own/workShare)
+	own, m, bytes := s.cfg.Settings.Core.TotalBytes, &s.memory, int64(count)*idleConnectionBytes
+	room := max(m.total.Load(), own) - m.countTableBytes()
+	if bytes > max(room, own/workShare) {
+		return false
+	}
+	return own == 0 || bytes <= own-own/workShare || heaproom.HasRoom(int64(count)*socketBytes)
 }
 
 // ShareMemory takes step.Effects.TotalBytes and FreeBytes, and fits the budgets for requests and commands to them. The

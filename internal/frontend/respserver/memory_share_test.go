@@ -119,10 +119,10 @@ func TestManyKeysWaitForTheRequestBudget(t *testing.T) {
 }
 
 func TestConnectionsFollowTotal(t *testing.T) {
-	const fitting = 3
+	const fitting = 4
 	events := make(chan Event, 10)
 	s, _ := startPort(t, func(c *Config) {
-		c.Settings.Core.TotalBytes = (fitting + 1) * idleConnectionBytes // a quarter stays free
+		c.Settings.Core.TotalBytes = fitting * idleConnectionBytes
 		collectEvents(events)(c)
 	})
 	s.ShareMemory(1, 0) // as for an index
@@ -154,7 +154,10 @@ func TestConnectionsAndSubscriptionsShareTotal(t *testing.T) {
 	s, _ := startPort(t, func(c *Config) { c.Settings.Core.TotalBytes = total })
 	connect(s, fitting)
 	require.Equal(t, subscribe(s)/idleConnectionBytes, 9)
-	require.Equal(t, s.CountBorrowedBytes()/idleConnectionBytes, 9)
+	require.Equal(t, s.CountBorrowedBytes(), 0)
+	s.ShareMemory(2*total, 0)
+	connect(s, 5)
+	require.Equal(t, s.CountBorrowedBytes()/idleConnectionBytes, 4)
 
 	s, _ = startPort(t, func(c *Config) { c.Settings.Core.TotalBytes = total })
 	require.Equal(t, subscribe(s)/idleConnectionBytes, fitting-1)

@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"runtime/debug"
+	"runtime/metrics"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -67,13 +68,36 @@ func Enforce() {
 	}
 }
 
+// HasRoom reports whether the heap that the latest collection has left fits below the ceiling, beside that many bytes
+// that the kernel charges to the process.
+func HasRoom(kernelBytes int64) bool {
+	c := processCeiling.Load()
+	if c == nil {
+		return true
+	}
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(live)
+	return CountNeededBytes(int64(live[0].Value.Uint64()), c.limit)+kernelBytes <= c.countUsableBytes()
+}
+
+// CountNeededBytes returns the least memory in which the garbage collector does not run all the time, for a live heap
+// in a process with that limit. It allows for the runtime's own memory, fragmentation and some garbage.
+func CountNeededBytes(live, limit int64) int64 {
+	const runtimeBytes = 7 << 20
+	return live + live/16 + runtimeBytes + limit/32
+}
+
+func (c *ceiling) countUsableBytes() int64 {
+	return c.limit - min(max(minMargin, c.limit/marginShare), c.limit/8)
+}
+
 func (c *ceiling) isDue() bool { return time.Since(c.origin) >= time.Duration(c.nextCheck.Load()) }
 
 func (c *ceiling) enforce() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch used := c.measure(); {
-	case used <= c.limit-min(max(minMargin, c.limit/marginShare), c.limit/8):
+	case used <= c.countUsableBytes():
 		c.mu.live = 0
 	case used > c.mu.live+max(minGrowth, (c.limit-c.mu.live)/growthShare):
 		c.collect()

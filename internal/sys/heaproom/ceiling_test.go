@@ -2,8 +2,11 @@ package heaproom
 
 import (
 	"os"
+	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestCeilingCollectsOnlyGrowth(t *testing.T) {
@@ -47,4 +50,17 @@ func TestMediumAllocationWaitsAtTheCeiling(t *testing.T) {
 			t.Errorf("%d bytes cause %d collections", step.bytes, collections)
 		}
 	}
+}
+
+func TestHasRoomCountsLiveHeapAndKernel(t *testing.T) {
+	defer processCeiling.Store(processCeiling.Swap(&ceiling{limit: 128 << 20}))
+	hasRoom := func(heapMiB, kernelMiB int) bool {
+		heap := make([]byte, heapMiB<<20)
+		defer runtime.KeepAlive(heap)
+		runtime.GC()
+		return HasRoom(int64(kernelMiB) << 20)
+	}
+	require.Equal(t, hasRoom(80, 8), true)
+	require.Equal(t, hasRoom(80, 18), false)
+	require.Equal(t, hasRoom(90, 8), false)
 }

@@ -110,7 +110,7 @@ func (s *Server) CountBorrowedBytes() int64 {
 }
 
 // hasMemoryForConns reports whether that many idle connections fit into the total. Neither an index nor the clients'
-// tables take the last workShare of it. If they take that share of the router's own total, the process must also
+// tables take the last workShare of it. Beyond half of the router's own total, the process must also
 // have the memory now: idle connections fit there, but busy ones may not.
 func (s *Server) hasMemoryForConns(count int) bool {
 	own, m, bytes := s.cfg.Settings.Core.TotalBytes, &s.memory, int64(count)*idleConnectionBytes
@@ -118,7 +118,7 @@ func (s *Server) hasMemoryForConns(count int) bool {
 	if bytes > max(room, own/workShare) {
 		return false
 	}
-	return own == 0 || bytes <= own-own/workShare || heaproom.HasRoom(int64(count)*socketBytes)
+	return own == 0 || bytes <= own/2 || heaproom.HasRoom(int64(count)*socketBytes)
 }
 
 // ShareMemory takes step.Effects.TotalBytes and FreeBytes, and fits the budgets for requests and commands to them. The

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"sync"
@@ -20,6 +21,8 @@ const (
 	growthShare, minGrowth = 4, 1 << 20
 	// checkInterval is too short for a process to allocate its margin.
 	checkInterval = 2 * time.Millisecond
+	// recountInterval is the least time between the collections that HasRoom causes.
+	recountInterval = time.Second
 )
 
 // ceiling is the resident memory at which a process stops its work until the garbage is gone. The Go runtime's limit
@@ -34,6 +37,8 @@ type ceiling struct {
 	mu struct {
 		sync.Mutex
 		live int64 // bytes that the latest collection has left, while the memory is above the ceiling
+
+		recountedAt time.Time // by HasRoom
 	}
 }
 
@@ -68,13 +73,23 @@ func Enforce() {
 	}
 }
 
-// HasRoom reports whether the heap that the latest collection has left fits below the ceiling, beside that many bytes
-// that the kernel charges to the process.
+// HasRoom reports whether the live heap fits below the ceiling, beside that many bytes that the kernel charges to the
+// process. It may wait for a garbage collection.
 func HasRoom(kernelBytes int64) bool {
 	c := processCeiling.Load()
-	if c == nil {
+	if c == nil || c.fitsLiveHeap(kernelBytes) {
 		return true
 	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.mu.recountedAt) >= recountInterval { // the latest collection may have seen work that has ended
+		runtime.GC()
+		c.mu.recountedAt = time.Now()
+	}
+	return c.fitsLiveHeap(kernelBytes)
+}
+
+func (c *ceiling) fitsLiveHeap(kernelBytes int64) bool {
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(live)
 	return CountNeededBytes(int64(live[0].Value.Uint64()), c.limit)+kernelBytes <= c.countUsableBytes()

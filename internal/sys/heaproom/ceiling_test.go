@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/distributedstorage/ds/internal/test/require"
 )
@@ -63,4 +64,6 @@ func TestHasRoomCountsLiveHeapAndKernel(t *testing.T) {
 	require.Equal(t, hasRoom(80, 8), true)
 	require.Equal(t, hasRoom(80, 18), false)
 	require.Equal(t, hasRoom(90, 8), false)
+	processCeiling.Load().mu.recountedAt = time.Time{}
+	require.Equal(t, HasRoom(8<<20), true) // that heap has become garbage
 }

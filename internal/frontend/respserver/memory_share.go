@@ -110,8 +110,8 @@ func (s *Server) CountBorrowedBytes() int64 {
 }
 
 // hasMemoryForConns reports whether that many idle connections fit into the total. Neither an index nor the clients'
-// tables take the last workShare of it. Beyond half of the router's own total, the process must also
-// have the memory now: idle connections fit there, but busy ones may not.
+// tables take the last workShare of it. Beyond half of the router's own total, the process must also have the memory
+// now: idle connections fit there, but busy ones may not.
 func (s *Server) hasMemoryForConns(count int) bool {
 	own, m, bytes := s.cfg.Settings.Core.TotalBytes, &s.memory, int64(count)*idleConnectionBytes
 	room := max(m.total.Load(), own) - m.countTableBytes()

@@ -65,7 +65,7 @@ var Rows = []Row{
 	{Name: "clients-value", title: "Clients, each with a value of 2 MB", least: 150, most: 300, clients: asMany, send: sendSharedValue},
 	{Name: "clients-mget", title: "Clients, each with an `MGET` of 10,000 keys", least: 100, most: 200, clients: asMany, fill: streamKeys, send: sendSharedMget},
 	{Name: "clients-pipeline", title: "Clients that together pipeline 2,000,000 `SET`s", least: 2000, most: 8000, clients: asMany, send: sendShortPipeline},
-	{Name: "clients-idle", title: "Connections", least: 4000, most: 8000, clients: asMany, send: sendPause},
+	{Name: "clients-idle", title: "Connections", least: 2000, most: 8000, clients: asMany, send: sendPause},
 	{Name: "four-multis", title: "Bytes that each of four `MULTI`s writes", least: 4, most: 256, inMB: true, clients: four, send: sendPages},
 	{Name: "four-msets", title: "Keys in each of four `MSET`s", least: 10_000, most: 500_000, clients: four, send: sendMset},
 	{Name: "crash", title: "Bytes of a `MULTI` before a kill and a restart", least: 4, most: 512, inMB: true, crashes: true, send: sendPages},

@@ -102,8 +102,8 @@ func (s *Server) ClientTableBytes() int64 {
 	return connectionBytes*m.connections.Load() + m.countTableBytes() + m.caches.Load()
 }
 
-// CountBorrowedBytes returns the memory that only the clients can free, beyond what countRoom allows in the router's own
-// total.
+// CountBorrowedBytes returns the memory that only the clients can free, beyond what countRoom allows in the router's
+// own total.
 func (s *Server) CountBorrowedBytes() int64 {
 	own, m := s.cfg.Settings.Core.TotalBytes, &s.memory
 	return max(0, m.countTableBytes()+max(own/workShare, idleConnectionBytes*m.connections.Load())-own)

@@ -399,8 +399,8 @@ func (m *model) observe() {
 	}
 }
 
-// checkPermit requires that a connection of an idle router holds a permit only while it waits for the core, and is in the
-// queue if it lacks nothing else.
+// checkPermit requires that a connection of an idle router holds a permit only while it waits for the core, and is in
+// the queue if it lacks nothing else.
 func (m *model) checkPermit(k *modelClient) {
 	c, s := k.conn, k.conn.mu.session
 	awaitsCore := c.awaitsKeysLocked()

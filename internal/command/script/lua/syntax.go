@@ -77,7 +77,7 @@ func (n *node) withoutParens() *node {
 // size returns the bytes of a node, without those of its children.
 func (n *node) size() int { return sizeOf[node]() + sliceSize(n.children) }
 
-// maxWalkDepth exceeds the depth of any tree that compiles. The parser does not limit that of a chain such as a + b + c.
+// maxWalkDepth exceeds the depth of any tree that compiles. The parser does not limit a chain such as a + b + c.
 const maxWalkDepth = 3 * maxTreeDepth
 
 // walk visits a tree down to maxWalkDepth, parents first.

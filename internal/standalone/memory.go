@@ -6,7 +6,6 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
-	"runtime/metrics"
 	"sync/atomic"
 
 	"github.com/distributedstorage/ds/internal/router"
@@ -136,7 +135,6 @@ var liveHeap, indexerMemory atomic.Int64
 func (m memoryPlan) followLiveHeap(ctx context.Context, countChildBytes func() int64, changed func()) {
 	usual := debug.SetMemoryLimit(-1)
 	setsLimit := usual != math.MaxInt64 && os.Getenv("GOMEMLIMIT") == ""
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	for {
 		collected := make(chan struct{})
 		runtime.AddCleanup(new(*byte), func(c chan struct{}) { close(c) }, collected)
@@ -145,8 +143,7 @@ func (m memoryPlan) followLiveHeap(ctx context.Context, countChildBytes func() i
 			return
 		case <-collected:
 		}
-		metrics.Read(live)
-		liveHeap.Store(int64(live[0].Value.Uint64()))
+		liveHeap.Store(heaproom.MeasureLiveHeap())
 		if setsLimit {
 			debug.SetMemoryLimit(m.heapLimit(usual, liveHeap.Load(), countChildBytes()))
 		}

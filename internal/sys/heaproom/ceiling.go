@@ -90,9 +90,14 @@ func HasRoom(kernelBytes int64) bool {
 }
 
 func (c *ceiling) fitsLiveHeap(kernelBytes int64) bool {
+	return CountNeededBytes(MeasureLiveHeap(), c.limit)+kernelBytes <= c.countUsableBytes()
+}
+
+// MeasureLiveHeap returns the bytes that the latest garbage collection has left.
+func MeasureLiveHeap() int64 {
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(live)
-	return CountNeededBytes(int64(live[0].Value.Uint64()), c.limit)+kernelBytes <= c.countUsableBytes()
+	return int64(live[0].Value.Uint64())
 }
 
 // CountNeededBytes returns the least memory in which the garbage collector does not run all the time, for a live heap

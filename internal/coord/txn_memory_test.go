@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/rounds"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/test/allocs"
 )
@@ -119,6 +120,25 @@ func TestEndedTransactionKeepsNoMemory(t *testing.T) {
 		q.due, q.stored, q.disk, q.e = nil, nil, nil, step.Effects{}
 		if kept := allocs.Live() - before; q.core.work.TxnBytes > 0 || kept > 2*laneBytes {
 			t.Errorf("%s %.20s: %d bytes are counted, and %d are in use", s.prefix, s.part, q.core.work.TxnBytes, kept)
+		}
+	}
+}
+
+// The next transaction can arrive before the next tick, which is a heartbeat away in an idle router.
+func TestTransactionReleasesItsOperationsWithItsReply(t *testing.T) {
+	for _, budget := range []int64{6 << 20, 64 << 20} { // it is refused while it runs, or it commits
+		q := newQueueRig(t)
+		q.core.base.Config.TxnBytes = budget
+		kept := -1
+		q.onReply = func(step.Reply) {
+			kept = 0
+			q.core.work.Ops.Each(func(*rounds.Op) { kept++ })
+		}
+		q.deliver(txnShape{prefix: "mset", part: "key:# $", valueBytes: 10}.buildInput(q))
+		q.settle()
+		q.wait(200)
+		if kept < 0 || kept > txnParts/10 {
+			t.Errorf("with a budget of %d bytes, the pool has %d operations at the reply", budget, kept)
 		}
 	}
 }

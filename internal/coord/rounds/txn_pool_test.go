@@ -54,9 +54,9 @@ func TestPoolRefusesTransactionThatMayBeInUse(t *testing.T) {
 	}
 }
 
-func TestOperationsOfManyTransactionsAreDroppedAtTheNextTick(t *testing.T) {
+func TestOperationsOfManyTransactionsAreDroppedAtOnce(t *testing.T) {
 	c := newPoolWork()
-	c.TickPools()
+	c.TrimPools()
 	txn := c.newTxn(newDelete("a"), 0)
 	ops := make([]*Op, txn.memory.limit/lockBytes/4)
 	for i := range ops {
@@ -67,6 +67,6 @@ func TestOperationsOfManyTransactionsAreDroppedAtTheNextTick(t *testing.T) {
 	}
 	c.TxnBytes = txn.memory.limit / 8 // of the others
 	c.retireTxn(txn)
-	c.TickPools()
+	c.TrimPools()
 	require.Equal(t, countObjects(&c.Ops), 0)
 }

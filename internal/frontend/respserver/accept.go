@@ -94,15 +94,19 @@ func (s *Server) addConn(c *Conn) bool {
 // concurrently. A reservation must end with addConn or cancelReservation.
 func (s *Server) reserveConn() (refusal string) {
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch count := len(s.mu.conns) + s.mu.pending + 1; {
-	case s.mu.stopped || count > s.Settings().AllowedClients():
-		return reasonLimit
-	case !s.hasMemoryForConns(count):
-		return reasonMemoryLimit
-	}
 	s.mu.pending++
-	return ""
+	count, isStopped := len(s.mu.conns)+s.mu.pending, s.mu.stopped
+	s.mu.Unlock()
+	switch {
+	case isStopped || count > s.Settings().AllowedClients():
+		refusal = reasonLimit
+	case !s.hasMemoryForConns(count): // which may wait for a garbage collection
+		refusal = reasonMemoryLimit
+	default:
+		return ""
+	}
+	s.cancelReservation()
+	return refusal
 }
 
 func (s *Server) cancelReservation() {

@@ -42,7 +42,8 @@ func (s txnShape) buildInput(q *queueRig) step.Input {
 // measureCommit returns the most that a transaction has counted and used, up to the journal's copy of its commit.
 func measureCommit(t *testing.T, s txnShape) (counted, used int64) {
 	q := newQueueRig(t)
-	q.core.base.Config.TxnBytes, q.core.base.Config.TotalBytes = 1<<30, 1
+	q.core.base.Config.TxnBytes, q.core.base.Config.TotalBytes = 1<<29, 1
+	q.core.base.Config.MaxTxnLoan, q.e.SpareBytes = 1<<29, 1<<29 // which leaves no spare memory for names
 	q.core.base.Config.HotBytes = 0
 	for i := 0; s.keysExist && i < txnParts; i += 100 {
 		var writes []step.Input
@@ -85,7 +86,7 @@ func TestTransactionsCountTheirMemory(t *testing.T) {
 		{prefix: "del", part: "key:#", valueBytes: 10, keysExist: true, maxPart: 1400},
 		{prefix: "mget", part: "key:#", valueBytes: 10, keysExist: true, maxPart: 1400},
 		{prefix: "mset", part: "key:# $", valueBytes: 10, maxPart: 1500},
-		{prefix: "mset", part: strings.Repeat("k", 1000) + "# $", valueBytes: 10, maxPart: 11_000},
+		{prefix: "mset", part: strings.Repeat("k", 1000) + "# $", valueBytes: 10, maxPart: 9000},
 		{part: "set key:# $", valueBytes: 10, maxPart: 1700},
 		{part: "set key:# $", valueBytes: 1000, maxPart: 5000},
 		{part: "set key:# $", valueBytes: 5000, maxPart: 17_000},
@@ -143,12 +144,15 @@ func TestTransactionReleasesItsOperationsWithItsReply(t *testing.T) {
 	}
 }
 
-// A budget that an operator has chosen for release 0.6.1 must admit the same keys, if the router has the memory.
-func TestExplicitBudgetAdmitsLongKeys(t *testing.T) {
-	for _, length := range []int{10, 400, 2000} {
-		q := newQueueRig(t)
+// A budget must admit the same keys as in release 0.6.1. A total of 1 leaves no spare memory, like a full container.
+func TestBudgetAdmitsLongKeys(t *testing.T) {
+	for _, c := range []struct {
+		length int
+		total  int64
+	}{{10, 1}, {200, 1}, {400, 1}, {1000, 1}, {2000, 1 << 30}} {
+		q, length := newQueueRig(t), c.length
 		cfg := &q.core.base.Config
-		cfg.TotalBytes, cfg.TxnBytes = 1<<30, int64(txnParts*(1800+4*length))
+		cfg.TotalBytes, cfg.TxnBytes = c.total, int64(txnParts*(1800+4*length))
 		var reply step.Reply
 		q.onReply = func(r step.Reply) { reply = r }
 		q.deliver(txnShape{prefix: "mset", part: strings.Repeat("k", length) + "# v"}.buildInput(q))

@@ -51,8 +51,8 @@ type txnMemory struct {
 	run    int64 // written values, notifications, finished replies and the objects of a script
 	reply  int64 // of the latest command
 
-	spare int64 // what its statements leave of Work.TxnSpare
-	names int64 // the part of run that uses spare first: some copies of each written name
+	spare int64 // that it may use beyond the budget, for names
+	names int64 // the part of run that uses spare first: some copies of each long written name
 
 	dropped int64 // values that its commands need, and that did not fit
 	large   bool  // it uses a large value or page, or builds a large reply: see reply_memory.go
@@ -94,15 +94,20 @@ func (c *Txns) measureWrite(h *LockedKey) int64 {
 	return int64(value + rowsPerWrite*len(h.Key) + rows.EntrySize)
 }
 
-// A written name is also in the request table, and on its way to the servers. lockBytes allows for a short one.
-const indexedCopies, shortNameBytes = 2, 32
+// Release 0.6.1 counted a written key by spareNameCopies fewer copies of its name, and by more for its lock. To admit
+// the same keys, a transaction takes the difference from its spare memory. That is at least 1/spareNameShare of
+// Config.TxnBytes, unless a loan replaces it.
+const spareNameCopies, shortNameBytes, spareNameShare = 3, 128, 2
+
+// countSpareForNames returns txnMemory.spare for a transaction whose statements take that many bytes.
+func (c *Work) countSpareForNames(statements int64) int64 {
+	return max(0, c.TxnSpare-statements, c.Config.TxnBytes/spareNameShare-c.TxnLoan)
+}
 
 // setWrite records the result of measureWrite.
 func (m *txnMemory) setWrite(h *LockedKey, bytes int64) {
 	if h.written == 0 {
-		indexed := indexedCopies * int64(max(0, len(h.Key)-shortNameBytes))
-		m.run += indexed
-		m.names += indexed + writeCopies*int64(len(h.Key))
+		m.names += spareNameCopies * int64(max(0, len(h.Key)-shortNameBytes))
 	}
 	m.run += writeCopies * (bytes - h.written)
 	h.written = bytes

@@ -34,19 +34,17 @@ func (b *inputBuffer) replace(data []byte) {
 	b.buf, b.start = append(b.buf[:0], data...), 0
 }
 
-// append adds data after the unparsed bytes. argumentEnd is the end of the argument being received,
-// relative to start, or 0.
-//
-// The buffer gets spare room for as much as it has held, so a pipeline takes little more than one read. For an argument
-// it doubles, but only to just beyond its end. So memory grows with the bytes received, not with the length that the
-// client announced. It grows by at least a quarter, or a command with many arguments would be copied for each of them.
-func (b *inputBuffer) append(data []byte, argumentEnd int) {
+// inputEnd has positions in the unparsed bytes. Each is 0 if it is unknown.
+type inputEnd struct {
+	expected int // the end of the command or argument being received
+	latest   int // beyond it, the command is refused
+}
+
+// append adds data after the unparsed bytes.
+func (b *inputBuffer) append(data []byte, end inputEnd) {
 	b.compact()
 	if need := len(b.buf) + len(data); need > cap(b.buf) {
-		capacity := need + min(len(b.buf), max(maxDoubledBytes, need/4))
-		if end := b.start + addTrailingRoom(argumentEnd); argumentEnd > 0 && end >= need {
-			capacity = max(wire.ChooseCapacity(need, end, 2), len(b.buf)+len(b.buf)/4)
-		}
+		capacity := b.chooseCapacity(need, end)
 		b.heap.MakeRoom(capacity)
 		bigger := make([]byte, len(b.buf), max(need, capacity))
 		copy(bigger, b.buf)
@@ -55,16 +53,28 @@ func (b *inputBuffer) append(data []byte, argumentEnd int) {
 	b.buf = append(b.buf, data...)
 }
 
-// maxDoubledBytes is the length above which a buffer grows by less, unless an argument needs more.
+// chooseCapacity gives the buffer spare room for as much as it has held, so a pipeline takes little more than one read.
+// Towards the expected end it doubles, but only to just beyond that. So memory grows with the bytes received, not with
+// the length that the client announced. It grows by at least a quarter, or a low estimate would cause many copies.
+func (b *inputBuffer) chooseCapacity(need int, end inputEnd) int {
+	capacity := need + min(len(b.buf), max(maxDoubledBytes, need/4))
+	if expected := b.start + addTrailingRoom(end.expected); end.expected > 0 && expected >= need {
+		capacity = max(wire.ChooseCapacity(need, expected, 2), len(b.buf)+len(b.buf)/4)
+	}
+	if latest := b.start + addTrailingRoom(end.latest); end.latest > 0 && latest >= need {
+		capacity = min(capacity, latest)
+	}
+	return capacity
+}
+
+// maxDoubledBytes is the length above which a buffer grows by less, unless its command needs more.
 const maxDoubledBytes = 1 << 20
 
 // The read that completes an argument often has more, such as an option or EXEC. A long argument gets room for that,
 // up to the length of a read, or the last bytes would double its buffer.
 const trailingShare, maxTrailingBytes = 64, 64 << 10
 
-func addTrailingRoom(argumentEnd int) int {
-	return argumentEnd + min(argumentEnd/trailingShare, maxTrailingBytes)
-}
+func addTrailingRoom(end int) int { return end + min(end/trailingShare, maxTrailingBytes) }
 
 // compact moves the unparsed bytes to the front of the buffer if they fit in the space before them.
 // No request may still refer to that space.

@@ -86,12 +86,19 @@ func (c *clientState) countListingBytes(copies int) int {
 }
 
 const (
-	// An arriving command takes argumentBytes for each argument, and arrivingQuarters/4 times its length: its
-	// buffer, the one that replaces it as it grows, and some garbage.
-	argumentBytes, arrivingQuarters = 64, 11
+	// An arriving command takes argumentBytes for each argument, and arrivingCopies times its length: its buffer, and
+	// the one that replaces it as it grows, or its packed arguments.
+	argumentBytes, arrivingCopies = 64, 2
+	// framingBytes is the usual length of an argument's header and line end.
+	framingBytes = 9
 	// fewArguments is the number of arguments up to which the limits on keys and values bound a command.
 	fewArguments = 8
 )
+
+// countFittingBytes returns the total length of the arguments up to which the current command fits into room bytes.
+func (p *parser) countFittingBytes(room int) int {
+	return (room - argumentBytes*p.argc) / arrivingCopies
+}
 
 // skipIfTooLarge makes the parser discard the incomplete command at the start of b if it does not fit into the room.
 func (s *Session) skipIfTooLarge(b []byte) {
@@ -99,7 +106,7 @@ func (s *Session) skipIfTooLarge(b []byte) {
 	if len(p.args) == 0 || p.skipping || p.argc <= fewArguments || p.limits.admitsAnySize() {
 		return
 	}
-	if argumentBytes*p.argc+arrivingQuarters*p.total/4 > s.client.room.countWorkBytes() {
+	if p.total > p.countFittingBytes(s.client.room.countWorkBytes()) {
 		if command.EqualFold(b[p.args[0].from:p.args[0].to], "watch") {
 			s.dispatcher.handlers.transaction.tx.lacksWatch = true
 		}

@@ -273,6 +273,16 @@ func (p *parser) argumentEnd() int {
 	return p.pos + p.need + 2
 }
 
+// estimateEnd tells how much input the current command will take, if it may use room bytes of memory. One with many
+// arguments is expected to go on as it has begun.
+func (p *parser) estimateEnd(room int) inputEnd {
+	if len(p.args) <= fewArguments {
+		return inputEnd{expected: p.argumentEnd()}
+	}
+	rest := (p.pos/len(p.args) + 1) * p.left
+	return inputEnd{expected: max(p.argumentEnd(), p.pos+rest), latest: p.countFittingBytes(room) + framingBytes*p.argc}
+}
+
 // arguments appends the command's arguments to argv. They point into b.
 func (p *parser) arguments(b []byte, argv [][]byte) [][]byte {
 	if p.inline != nil {

@@ -60,7 +60,7 @@ func New(id step.ConnID, limits *Limits, host Host) *Session {
 func (s *Session) Feed(data []byte, in []step.Input) []step.Input {
 	s.requests.batch = in
 	if len(s.input.unparsed()) > 0 {
-		s.input.append(data, s.parser.argumentEnd())
+		s.input.append(data, s.parser.estimateEnd(s.client.room.countWorkBytes()))
 		s.parseBuffered()
 	} else {
 		s.input.replace(data[s.parse(data):])
@@ -70,7 +70,7 @@ func (s *Session) Feed(data []byte, in []step.Input) []step.Input {
 
 // Buffer stores data for a later Resume, even if the session is Full.
 func (s *Session) Buffer(data []byte) {
-	s.input.append(data, s.parser.argumentEnd())
+	s.input.append(data, s.parser.estimateEnd(s.client.room.countWorkBytes()))
 	s.parked = true
 }
 

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"github.com/distributedstorage/ds/internal/kv"
@@ -38,7 +39,8 @@ func registerOnKeys(c Command, handler func(rs []*Record, args [][]byte, e *Env)
 }
 
 func registerCollectionCommand(c Command) *Command {
-	if c.Needs = Value; c.Parse == nil {
+	c.Needs, c.PacksArguments = Value, true
+	if c.Parse == nil {
 		c.Parse = packArgs
 	}
 	return register(c)
@@ -55,6 +57,16 @@ func packArgs(_ *Command, argv [][]byte, a *Args) string {
 		a.Value = append(binary.LittleEndian.AppendUint32(a.Value, uint32(len(arg))), arg...)
 	}
 	return ""
+}
+
+// MoveArguments makes argv refer to the copy that ParseArgs has packed, or to a new one if that has failed. The
+// caller can then free the original. It requires PacksArguments.
+func (c *Command) MoveArguments(argv [][]byte, a *Args) {
+	if a.Value == nil {
+		packArgs(c, argv, a)
+	}
+	argv[0] = bytes.Clone(argv[0])
+	unpackArgs(argv[1:], a.Value)
 }
 
 // beginCollectionCommand closes the collections of the previous command, and decodes the result of packArgs.

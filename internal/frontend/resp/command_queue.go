@@ -16,6 +16,7 @@ type commandQueue struct {
 	taken  int      // earlier chunks, which the session's owner has
 
 	commands, words int
+	lastPacks       bool // the last command packs its arguments
 }
 
 // maxPackedChunk is the length up to which commands share a chunk. A long value must have its own, which the core
@@ -25,8 +26,11 @@ const maxPackedChunk = 4 << 10
 // firstChunkBytes holds a usual transaction.
 const firstChunkBytes = 256
 
-// add queues the current command.
+// add queues the current command. Beyond the first chunk, commands that pack their arguments share none with others, so
+// that EXEC can free each of their chunks as it builds the statements.
 func (q *commandQueue) add(c *call) {
+	mayShare := q.bytes < maxPackedChunk || q.lastPacks == c.cmd.packsArguments()
+	q.lastPacks = c.cmd.packsArguments()
 	q.bytes += len(c.input)
 	q.commands++
 	q.words += len(c.argv)
@@ -36,7 +40,7 @@ func (q *commandQueue) add(c *call) {
 	switch last := len(q.chunks) - 1; {
 	case c.ownsInput:
 		q.chunks = append(q.chunks, c.input)
-	case last >= 0 && len(q.chunks[last])+len(c.input) <= maxPackedChunk:
+	case last >= 0 && mayShare && len(q.chunks[last])+len(c.input) <= maxPackedChunk:
 		q.chunks[last] = append(q.chunks[last], c.input...)
 	default:
 		q.chunks = append(q.chunks, bytes.Clone(c.input))
@@ -48,12 +52,13 @@ var noLimits = Limits{
 	MaxValue: math.MaxInt, MaxCommand: math.MaxInt, MaxArguments: math.MaxInt, MaxInline: math.MaxInt, MaxBulk: math.MaxInt,
 }
 
-// parse returns the commands, whose words point into the chunks. No chunk may be taken.
+// parse returns the commands, whose words point into the chunks, and forgets those. No chunk may be taken.
 func (q *commandQueue) parse(renamed spec.Renamed) iter.Seq2[*commandSpec, [][]byte] {
 	return func(yield func(*commandSpec, [][]byte) bool) {
 		p, words := parser{limits: &noLimits}, make([][]byte, 0, q.words)
 		names := spec.Names{Renamed: renamed} // a module may have been hidden since
-		for _, chunk := range q.chunks {
+		for i, chunk := range q.chunks {
+			q.chunks[i] = nil
 			for ; len(chunk) > 0; p.reset() {
 				p.next(chunk, true)
 				argv := p.arguments(chunk, words)

@@ -110,9 +110,9 @@ func TestStatementsMustFitTheRoom(t *testing.T) {
 	r.s.SetRoom(Room{Transaction: room})
 	r.call("MULTI")
 	r.feed([]byte(strings.Repeat("INCR n\r\n", room/100)))
-	require.Equal(t, strings.Count(r.takeOutput(), transactionLimitText(room/8*7)), 1)
+	require.Equal(t, strings.Count(r.takeOutput(), transactionLimitText(room)), 1)
 	expect(t, oneLine(r.call("EXEC")), "-"+errExecAbort)
-	expect(t, oneLine(r.call(strings.Fields("DEL"+strings.Repeat(" k", room/100))...)), "-"+transactionLimitText(room/8*7))
+	expect(t, oneLine(r.call(strings.Fields("DEL"+strings.Repeat(" k", room/100))...)), "-"+transactionLimitText(room))
 	expect(t, r.transact("INCR n"), "*1 :1")
 }
 

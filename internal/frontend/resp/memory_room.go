@@ -65,7 +65,7 @@ func (c *clientState) countTransactionBytes() int {
 	if c.room.Transaction == 0 || c.limits.admitsAnySize() {
 		return c.limits.MaxTransaction
 	}
-	return min(c.limits.MaxTransaction, c.room.Transaction/8*7) // the rest is for the core's copy
+	return min(c.limits.MaxTransaction, c.room.Transaction)
 }
 
 // FitString returns the length of the longest string that a command can return within a transaction budget, which

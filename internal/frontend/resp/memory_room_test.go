@@ -2,10 +2,13 @@ package resp
 
 import (
 	"fmt"
+	"math/rand"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/test/allocs"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -158,7 +161,7 @@ func TestTransactionCountsWhatExecBuilds(t *testing.T) {
 	}{
 		"shared values": {func(int) []string { return []string{"SET", "k", value} }, true},
 		"one script":    {func(int) []string { return []string{"EVAL", code, "0"} }, true},
-		"pushes":        {func(int) []string { return []string{"RPUSH", "l", value} }, false},
+		"pushes":        {func(int) []string { return []string{"RPUSH", "l", value} }, true},
 		"pairs":         {func(int) []string { return []string{"MSET", "k", value, "other", ""} }, false},
 		"scripts":       {func(i int) []string { return []string{"EVAL", fmt.Sprint(code, "return ", i), "0"} }, false},
 	} {
@@ -176,6 +179,56 @@ func TestTransactionCountsWhatExecBuilds(t *testing.T) {
 	}
 }
 
+// A command on a collection packs its arguments. The built transaction must not also keep their original.
+func TestBuiltTransactionKeepsOneCopy(t *testing.T) {
+	const total = 8 << 20
+	for _, length := range []int{1000, 10_000} {
+		for _, between := range [][]string{nil, {"INCR", "n"}, {"HSET", "h", "a", "b", "lacks a value"}} {
+			r, push := newRig(nil), encodeCommand("RPUSH", "l", strings.Repeat("x", length))
+			if between != nil {
+				push = append(push, encodeCommand(between...)...)
+			}
+			before := allocs.Live()
+			r.call("MULTI")
+			for range total / length {
+				r.feed(push)
+				r.takeOutput()
+			}
+			r.s.Feed(encodeCommand("EXEC"), nil)
+			r.s.Admit(nil)
+			counted := int64(r.s.dispatcher.handlers.transaction.tx.memory)
+			requests := r.s.Resume(nil)
+			if used := allocs.Live() - before; len(requests) != 1 || used > counted+counted/8 {
+				t.Errorf("pushes of %d bytes beside %q count %d bytes, and use %d", length, between, counted, used)
+			}
+			runtime.KeepAlive(requests)
+			runtime.KeepAlive(r)
+		}
+	}
+}
+
+// A buffer and its successor, or the packed arguments, must fit into the room whatever the arguments' lengths are.
+func TestInputBufferStaysWithinRoom(t *testing.T) {
+	const room = 16 << 20
+	for seed := range require.Seeds(t, int64(20)) {
+		rng, r, largest := rand.New(rand.NewSource(seed)), newRig(nil), 0
+		r.s.SetRoom(Room{Work: room})
+		r.s.input.heap = func(bytes int) { largest = max(largest, bytes) }
+		words, total := []string{"LPUSHX", "l"}, 0
+		for range 2 {
+			word, bytes := strings.Repeat("x", 500+rng.Intn(1<<rng.Intn(17))), rng.Intn(room/2)
+			words, total = repeatWord(word, bytes/len(word), words...), total+bytes
+		}
+		for piece := range slices.Chunk(encodeCommand(words...), 16<<10) {
+			r.feed(piece)
+		}
+		isRefused := strings.Contains(r.takeOutput(), "memory")
+		if 2*largest > room+room/16 || isRefused && total < room/16*7 {
+			t.Errorf("seed %d: %d bytes take a buffer of %d; refused: %v", seed, total, largest, isRefused)
+		}
+	}
+}
+
 // Each growth copies the buffer, and may wait for a garbage collection.
 func TestInputBufferGrowsSeldom(t *testing.T) {
 	for _, length := range []int{1000, 30_000, 200_000} {
@@ -184,7 +237,7 @@ func TestInputBufferGrowsSeldom(t *testing.T) {
 		for piece := range slices.Chunk(encodeCommand(repeatWord(strings.Repeat("x", length), 20e6/length, "RPUSH", "l")...), 16<<10) {
 			r.feed(piece)
 		}
-		if growths > 40 {
+		if growths > 16 {
 			t.Errorf("with arguments of %d bytes, the buffer grows %d times", length, growths)
 		}
 	}

@@ -54,7 +54,7 @@ type transaction struct {
 	memory     int          // estimated bytes of the built commands
 	keys       int          // that they name, with repetitions
 	isAdmitted bool         // the session's owner has that memory
-	copies     int          // further bytes: see countCopiedBytes
+	copies     int          // further bytes: see countCopies
 
 	refusal  string // why EXEC could not build the commands
 	commands []queuedCommand
@@ -168,7 +168,7 @@ func (it *queuedCommand) followsStep() bool { return it.cmd.inMulti == afterStep
 
 // The bytes that a queued command occupies beyond its arguments: for itself with its statement, for each
 // argument, and for each key. A script also has a copy of its arguments.
-const queuedCommandBytes, queuedArgumentBytes, queuedKeyBytes, queuedScriptBytes = 256, 24, 104, 384
+const queuedCommandBytes, queuedArgumentBytes, queuedKeyBytes, queuedScriptBytes = 192, 24, 104, 384
 
 // estimateMemory returns the bytes of the command as a queuedCommand whose statement has that many keys.
 func (c *call) estimateMemory(keys int) int {
@@ -179,13 +179,15 @@ func (c *call) estimateMemory(keys int) int {
 	return max(n+queuedKeyBytes*keys+queuedCommandBytes, len(c.input))
 }
 
-// countCopiedBytes returns the bytes of a queued command that are copied before the core can count them. A command on a
-// collection packs its arguments, and the core separates the values of several keys.
-func (c *call) countCopiedBytes() int {
-	if k := c.cmd.keyCommand; k != nil && (k.OnCollection() || c.cmd.LastKey(len(c.argv)) != c.cmd.First) {
-		return c.size
+// countCopies adds the bytes of a queued command that are copied before the core can count them. The core separates
+// the values of several keys. Packed arguments replace their original, so only those of one command exist twice.
+func (t *transaction) countCopies(c *call) {
+	switch {
+	case c.cmd.keyCommand != nil && c.cmd.LastKey(len(c.argv)) != c.cmd.First:
+		t.copies += c.size
+	case c.cmd.packsArguments():
+		t.copies = max(t.copies, c.size)
 	}
-	return 0
 }
 
 // writes reports whether the command may change a key or publish a message.
@@ -238,7 +240,7 @@ func (h *transactionHandler) add(c *call) string {
 	}
 	m.keys += keys
 	m.memory += c.estimateMemory(keys)
-	m.copies += c.countCopiedBytes()
+	m.countCopies(c)
 	switch limit := c.client.countTransactionBytes(); {
 	case m.swaps || c.cmd.inMulti == swapsDBs && (m.watching || m.queue.commands > 0):
 		return "ERR swapdb must be the only command of its transaction, without WATCH"

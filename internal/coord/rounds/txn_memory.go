@@ -95,13 +95,14 @@ func (c *Txns) measureWrite(h *LockedKey) int64 {
 }
 
 // Release 0.6.1 counted a written key by spareNameCopies fewer copies of its name, and by more for its lock. To admit
-// the same keys, a transaction takes the difference from its spare memory. That is at least 1/spareNameShare of
-// Config.TxnBytes, unless a loan replaces it.
+// the same keys, a transaction takes the difference from its spare memory. All transactions together have
+// at least 1/spareNameShare of Config.TxnBytes for that, unless a loan replaces it.
 const spareNameCopies, shortNameBytes, spareNameShare = 3, 128, 2
 
 // countSpareForNames returns txnMemory.spare for a transaction whose statements take that many bytes.
 func (c *Work) countSpareForNames(statements int64) int64 {
-	return max(0, c.TxnSpare-statements, c.Config.TxnBytes/spareNameShare-c.TxnLoan)
+	takenByOthers := c.TxnBytes + c.TxnWithheld // a transaction has no more spare copies than it counts for its locks
+	return max(0, c.TxnSpare-statements, c.Config.TxnBytes/spareNameShare-c.TxnLoan-takenByOthers)
 }
 
 // setWrite records the result of measureWrite.

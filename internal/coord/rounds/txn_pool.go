@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
 )
 
 // txnPool keeps finished transactions, so that later ones reuse their keys, statements and buffers. Allocating
@@ -38,10 +39,7 @@ func (p *txnPool) take() *Txn {
 // retireTxn offers a transaction that has replied to the pool. No budget counts its spare memory, so a busy router
 // drops it, as Pool.KeepBuffer drops a buffer.
 func (c *Work) retireTxn(t *Txn) {
-	if int64(len(t.Keys))*lockBytes+c.TxnBytes > t.memory.limit/modestShare { // nor does one count its operations any longer
-		c.Ops.forgetPeak()
-		c.trimAt = 0
-	}
+	c.scheduleTrim(t)
 	p := &c.txns
 	keysEnded := t.keysUnsettled == 0 && len(t.window.backlog) == 0
 	unreferenced := t.state == txnDone && keysEnded && t.long == nil
@@ -50,6 +48,21 @@ func (c *Work) retireTxn(t *Txn) {
 	if unreferenced && small && hasRoom {
 		p.ended = append(p.ended, t)
 	}
+}
+
+// scheduleTrim has the operations of an ended transaction released soon, if they are many alone or with those of the
+// others. No budget counts them any longer. Small transactions end too often to trim after each.
+func (c *Work) scheduleTrim(t *Txn) {
+	own, modest := int64(len(t.Keys))*lockBytes, t.memory.limit/modestShare
+	switch {
+	case own > modest:
+		c.trimAt = 0
+	case own+c.TxnBytes > modest:
+		c.trimAt = min(c.trimAt, c.Time.MonoMillis+step.TickInterval)
+	default:
+		return
+	}
+	c.Ops.forgetPeak()
 }
 
 // recycleEnded makes the retired transactions available. No caller may have a transaction in use.

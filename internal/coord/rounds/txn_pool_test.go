@@ -1,12 +1,14 @@
 package rounds
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -54,7 +56,7 @@ func TestPoolRefusesTransactionThatMayBeInUse(t *testing.T) {
 	}
 }
 
-func TestOperationsOfManyTransactionsAreDroppedAtOnce(t *testing.T) {
+func TestOperationsOfManyTransactionsAreDroppedAtTheNextTick(t *testing.T) {
 	c := newPoolWork()
 	c.TrimPools()
 	txn := c.newTxn(newDelete("a"), 0)
@@ -68,5 +70,19 @@ func TestOperationsOfManyTransactionsAreDroppedAtOnce(t *testing.T) {
 	c.TxnBytes = txn.memory.limit / 8 // of the others
 	c.retireTxn(txn)
 	c.TrimPools()
+	require.Equal(t, countObjects(&c.Ops) >= len(ops), true)
+	c.Time.MonoMillis += step.TickInterval
+	c.TrimPools()
 	require.Equal(t, countObjects(&c.Ops), 0)
+}
+
+// The front end counts a long command twice: as input, and as packed arguments.
+func TestPackedArgumentsAreNotCopied(t *testing.T) {
+	var args command.Args
+	argv := [][]byte{[]byte("sinter"), make([]byte, wire.LargeValue), []byte("b")}
+	cmd := command.Table[slices.IndexFunc(command.Table, func(c *command.Command) bool { return c.Name == "sinter" })]
+	require.Equal(t, cmd.ParseArgs(argv, &args, 1), "")
+	in := &step.Input{Shared: true, Statements: []step.Statement{step.NewStatement(cmd, argv, &args, 0)}}
+	packed := in.Statements[0].Args[0].Value
+	require.Equal(t, sharesStart(newPoolWork().newTxn(in, 0).Statements[0].Args[0].Value, packed), true)
 }

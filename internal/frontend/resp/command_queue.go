@@ -26,10 +26,14 @@ const maxPackedChunk = 4 << 10
 // firstChunkBytes holds a usual transaction.
 const firstChunkBytes = 256
 
+// chunkOverhead is the memory of a short chunk beyond its length, in bytes.
+const chunkOverhead = 48
+
 // add queues the current command. Beyond the first chunk, commands that pack their arguments share none with others, so
 // that EXEC can free each of their chunks as it builds the statements.
 func (q *commandQueue) add(c *call) {
-	mayShare := q.bytes < maxPackedChunk || q.lastPacks == c.cmd.packsArguments()
+	isFirstChunk := q.taken == 0 && len(q.chunks) <= 1
+	mayShare := isFirstChunk || q.lastPacks == c.cmd.packsArguments()
 	q.lastPacks = c.cmd.packsArguments()
 	q.bytes += len(c.input)
 	q.commands++
@@ -44,6 +48,7 @@ func (q *commandQueue) add(c *call) {
 		q.chunks[last] = append(q.chunks[last], c.input...)
 	default:
 		q.chunks = append(q.chunks, bytes.Clone(c.input))
+		q.bytes += chunkOverhead
 	}
 }
 

@@ -190,12 +190,16 @@ func TestBuiltTransactionKeepsOneCopy(t *testing.T) {
 			}
 			before := allocs.Live()
 			r.call("MULTI")
-			for range total / length {
+			var spooled [][]byte
+			for i := range total / length {
 				r.feed(push)
 				r.takeOutput()
+				if i%3 == 0 {
+					spooled = append(spooled, r.s.TakeChunks()...)
+				}
 			}
 			r.s.Feed(encodeCommand("EXEC"), nil)
-			r.s.Admit(nil)
+			r.s.Admit(spooled)
 			counted := int64(r.s.dispatcher.handlers.transaction.tx.memory)
 			requests := r.s.Resume(nil)
 			if used := allocs.Live() - before; len(requests) != 1 || used > counted+counted/8 {

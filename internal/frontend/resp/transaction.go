@@ -179,14 +179,14 @@ func (c *call) estimateMemory(keys int) int {
 	return max(n+queuedKeyBytes*keys+queuedCommandBytes, len(c.input))
 }
 
-// countCopies adds the bytes of a queued command that are copied before the core can count them. The core separates
-// the values of several keys. Packed arguments replace their original, so only those of one command exist twice.
+// countCopies adds the bytes of a queued command that are copied before the core can count them. Packed arguments
+// replace their original, so only those of one command exist twice. The core separates the values of several keys.
 func (t *transaction) countCopies(c *call) {
 	switch {
-	case c.cmd.keyCommand != nil && c.cmd.LastKey(len(c.argv)) != c.cmd.First:
-		t.copies += c.size
 	case c.cmd.packsArguments():
 		t.copies = max(t.copies, c.size)
+	case c.cmd.keyCommand != nil && c.cmd.LastKey(len(c.argv)) != c.cmd.First:
+		t.copies += c.size
 	}
 }
 

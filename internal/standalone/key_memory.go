@@ -34,10 +34,14 @@ func (k *keyMemory) exchangeWithRouter(borrowedBytes int64) (spareBytes int64) {
 	return k.countSpareBytes()
 }
 
-// countSpareBytes returns the memory that the router may borrow. It falls to 0 as the keys reach their limit.
+// countSpareBytes returns the memory that the router may borrow, which falls as the keys reach their limit. It can be
+// negative: keys beyond their usual share take half of that memory from the router's total, because one command may
+// use the whole total.
 func (k *keyMemory) countSpareBytes() int64 {
-	usedPart := float64(k.used.Load()) / float64(k.plan.keyBytes(k.excess))
-	return max(0, int64(float64(k.plan.poolBytes(k.excess))*(1-usedPart))-k.archiver)
+	used := k.used.Load()
+	usedPart := float64(used) / float64(k.plan.keyBytes(k.excess))
+	unused := max(0, int64(float64(k.plan.poolBytes(k.excess))*(1-usedPart))-k.archiver)
+	return unused - max(0, used-k.plan.usualKeyBytes())/2
 }
 
 // newShare returns the quota.Share of one of count servers, whose keys together get at least guaranteed bytes, less

@@ -16,21 +16,21 @@ import (
 
 func TestKeysGetWhatOthersLeave(t *testing.T) {
 	defer indexerMemory.Store(0)
-	for _, c := range []struct{ memory, excess, indexer, keys, loan int64 }{ // in MiB
-		{64, 0, 0, 16, 16},
-		{128, 0, 0, 32, 36},
-		{256, 0, 0, 104, 104},
-		{256, 16, 0, 88, 88},
-		{256, 0, 16, 88, 104}, // the router subtracts the indexer
-		{256, 144, 64, 64, 64},
-		{1024, 0, 0, 464, 464},
-		{1024, 0, 256, 256, 464},
+	for _, c := range []struct{ memory, excess, indexer, keys, loan, debt int64 }{ // in MiB
+		{64, 0, 0, 16, 16, 0},
+		{128, 0, 0, 32, 36, 0},
+		{256, 0, 0, 104, 104, 20},
+		{256, 16, 0, 88, 88, 20},
+		{256, 0, 16, 88, 104, 20}, // the router subtracts the indexer
+		{256, 144, 64, 64, 64, 20},
+		{1024, 0, 0, 464, 464, 104},
+		{1024, 0, 256, 256, 464, 104},
 	} {
 		k := keyMemory{plan: memoryPlan(c.memory << 20), excess: c.excess << 20}
 		indexerMemory.Store(c.indexer << 20)
 		share := k.newShare(k.plan.usualKeyBytes(), 1)
 		require.Equal(t, share(k.plan.keyBytes(0)).Keys>>20, c.keys)
-		require.Equal(t, k.countSpareBytes(), 0)
+		require.Equal(t, k.countSpareBytes()>>20, -c.debt)
 		share(0)
 		require.Equal(t, k.countSpareBytes()>>20, c.loan)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/respserver"
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
+	"github.com/distributedstorage/ds/internal/sys/orphans"
 )
 
 const (
@@ -108,7 +109,7 @@ func (a *archiver) run(ctx context.Context, port *respserver.Server) error {
 		return err
 	}
 	cmd.Stderr = cmd.Stdout
-	if err := cmd.Start(); err != nil {
+	if err := orphans.StartChild(cmd); err != nil {
 		return err
 	}
 	defer context.AfterFunc(a.killed, func() { _ = cmd.Process.Kill() })()

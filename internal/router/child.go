@@ -20,6 +20,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 	"github.com/distributedstorage/ds/internal/sys/lograte"
+	"github.com/distributedstorage/ds/internal/sys/orphans"
 	"github.com/distributedstorage/ds/internal/transport/endpoint"
 )
 
@@ -70,7 +71,7 @@ func runWithOutput(cmd *exec.Cmd, to io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if err := cmd.Start(); err != nil {
+	if err := orphans.StartChild(cmd); err != nil {
 		return err
 	}
 	_, copyErr := io.Copy(to, output)

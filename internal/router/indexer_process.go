@@ -12,6 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/distributedstorage/ds/internal/sys/orphans"
 	"github.com/distributedstorage/ds/internal/transport/endpoint"
 )
 
@@ -65,7 +66,7 @@ func startWithLink(cmd *exec.Cmd) (conn net.Conn, output io.Reader, err error) {
 	output, err = cmd.StdoutPipe()
 	if err == nil {
 		cmd.Stderr = cmd.Stdout
-		err = cmd.Start()
+		err = orphans.StartChild(cmd)
 	}
 	if err != nil {
 		return nil, nil, errors.Join(err, conn.Close())

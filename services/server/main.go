@@ -20,6 +20,7 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/build"
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 	"github.com/distributedstorage/ds/internal/sys/idlegc"
+	"github.com/distributedstorage/ds/internal/sys/orphans"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
@@ -53,6 +54,7 @@ func serve(settings config.Server) error {
 		debug.SetGCPercent(50)
 	}
 	go idlegc.Run(ctx)
+	go orphans.Collect(ctx)
 	netpoll.Dedicate()
 	log := settings.Logging.Logger()
 	defer log.Sync()

@@ -9,6 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/standalone"
 	"github.com/distributedstorage/ds/internal/sys/heaproom"
 	"github.com/distributedstorage/ds/internal/sys/idlegc"
+	"github.com/distributedstorage/ds/internal/sys/orphans"
 )
 
 // minMemoryForHugePages is the limit from which the margin is large enough for the memory that huge pages waste.
@@ -29,6 +30,7 @@ func Serve(ctx context.Context, settings config.Standalone, started func(context
 		heaproom.DisableHugePages()
 	}
 	go idlegc.Run(ctx)
+	go orphans.Collect(ctx)
 	log := settings.Logging.Logger()
 	defer log.Sync()
 	settings.LogStart(log, "store starts")

@@ -9,6 +9,8 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/router/journal"
+	"github.com/distributedstorage/ds/internal/sys/cadence"
+	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
 const (
@@ -24,16 +26,12 @@ const (
 
 // watchDiskSpace periodically reports the journal's remaining capacity to the core, until the router stops.
 func (r *Router) watchDiskSpace() {
-	ticker := time.NewTicker(diskCheckInterval)
-	defer ticker.Stop()
-	for {
+	for next := cadence.After(diskCheckInterval); ; r.checkDiskSpace() {
 		select {
-		case <-ticker.C:
-			ticker.Reset(diskCheckInterval)
-			r.checkDiskSpace()
+		case <-next:
+			next = cadence.After(diskCheckInterval)
 		case <-r.disk.due:
-			ticker.Reset(recheckDelay)
-			r.checkDiskSpace()
+			next = time.After(recheckDelay)
 		case <-r.stopping:
 			return
 		}

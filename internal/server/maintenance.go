@@ -6,11 +6,14 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/server/replica"
+	"github.com/distributedstorage/ds/internal/sys/cadence"
 )
 
 const (
-	// maintenanceInterval is how often an idle store is polled for maintenance work.
-	maintenanceInterval = 250 * time.Millisecond
+	// maintenanceInterval is how often a store without maintenance work is polled for some. idleInterval replaces it
+	// while there are at most idleRequests between two polls, which allows for the router's heartbeats.
+	maintenanceInterval, idleInterval = 250 * time.Millisecond, time.Second
+	idleRequests                      = 8
 	// minStepTime is the pause after a step that took less than this. Such a step is waiting for the disk.
 	minStepTime = 200 * time.Microsecond
 	// Optional maintenance pauses yieldPerRequest for each request handled since its last step, up to
@@ -30,7 +33,11 @@ func (s *Server) maintenanceLoop(ctx context.Context) {
 		took := time.Since(began)
 		s.storeMu.Unlock()
 		handled := s.metrics.handled.Load()
-		if rest := maintenanceDelay(left, took, handled-before); rest > 0 {
+		rest := maintenanceDelay(left, took, handled-before)
+		if left == replica.NoMaintenance {
+			rest = cadence.Until(rest)
+		}
+		if rest > 0 {
 			select {
 			case <-time.After(rest):
 			case <-s.wake:
@@ -55,6 +62,8 @@ func (s *Server) WakeMaintenance() {
 // and the number of requests handled since the previous step.
 func maintenanceDelay(left replica.Maintenance, took time.Duration, requests uint64) time.Duration {
 	switch yield := min(time.Duration(requests)*yieldPerRequest, maxYield); {
+	case left == replica.NoMaintenance && requests <= idleRequests:
+		return idleInterval
 	case left == replica.NoMaintenance:
 		return maintenanceInterval
 	case left == replica.OptionalMaintenance && yield > minStepTime:

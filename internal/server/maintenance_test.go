@@ -19,7 +19,8 @@ func TestMaintenanceDelay(t *testing.T) {
 		requests uint64
 		rest     time.Duration
 	}{
-		{replica.NoMaintenance, 0, 0, maintenanceInterval},
+		{replica.NoMaintenance, 0, idleRequests, idleInterval},
+		{replica.NoMaintenance, 0, idleRequests + 1, maintenanceInterval},
 		{replica.OptionalMaintenance, time.Millisecond, 1, 0},
 		{replica.OptionalMaintenance, time.Millisecond, 100, time.Millisecond},
 		{replica.OptionalMaintenance, time.Millisecond, 1_000_000, maxYield},

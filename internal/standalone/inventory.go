@@ -14,6 +14,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/router/journal"
+	"github.com/distributedstorage/ds/internal/sys/cadence"
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 	"github.com/distributedstorage/ds/internal/sys/secret"
 )
@@ -135,13 +136,11 @@ func (inv *inventory) maintain(ctx context.Context) error {
 	if inv.update(false) == nil {
 		_ = inv.removeOtherMarks()
 	}
-	ticker := time.NewTicker(time.Second)
-	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-ticker.C:
+		case <-cadence.After(time.Second):
 			_ = inv.update(false)
 		}
 	}

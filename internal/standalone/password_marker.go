@@ -10,6 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/respserver"
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/router/journal"
+	"github.com/distributedstorage/ds/internal/sys/cadence"
 	"github.com/distributedstorage/ds/internal/sys/secret"
 )
 
@@ -21,12 +22,10 @@ func passwordMarker(s *config.Standalone) string {
 
 // maintainPasswordMarker updates the marker every second, and when ctx ends.
 func (s *Store) maintainPasswordMarker(ctx context.Context) error {
-	ticker := time.NewTicker(time.Second)
-	defer ticker.Stop()
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
-		case <-ticker.C:
+		case <-cadence.After(time.Second):
 		}
 		s.updatePasswordMarker()
 	}

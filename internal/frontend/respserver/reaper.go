@@ -1,6 +1,10 @@
 package respserver
 
-import "time"
+import (
+	"time"
+
+	"github.com/distributedstorage/ds/internal/sys/cadence"
+)
 
 const (
 	defaultReapInterval = time.Second
@@ -9,13 +13,11 @@ const (
 
 // runReaper periodically closes stalled and idle connections, shrinks buffers and caches, and checks the archive.
 func (s *Server) runReaper() {
-	t := time.NewTicker(s.cfg.reapInterval)
-	defer t.Stop()
 	for {
 		select {
 		case <-s.done:
 			return
-		case now := <-t.C:
+		case now := <-cadence.After(s.cfg.reapInterval):
 			s.reapIdle(now.Unix())
 			s.closeStalled(monoMillis())
 			s.fitTables()

@@ -14,11 +14,13 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/ops/health"
 	"github.com/distributedstorage/ds/internal/router"
+	"github.com/distributedstorage/ds/internal/sys/cadence"
 )
 
 const (
-	tickInterval = 250 * time.Millisecond
-	// recordInterval is how often the record is renewed without another reason.
+	// idleInterval replaces tickInterval while no client writes.
+	tickInterval, idleInterval = 250 * time.Millisecond, time.Second
+	// recordInterval is how often the record is renewed while clients write.
 	recordInterval = time.Minute
 )
 
@@ -39,11 +41,12 @@ type Keeper struct {
 	stopTicks    func()
 
 	// files is held while a dump is written, and guards the fields below it.
-	files     sync.Mutex
-	record    record
-	seen      attributes // of the dump in the record
-	dumped    snapshot   // of that dump; zero if it is from an earlier run
-	hasMarker bool       // the store has taken over the append-only files
+	files          sync.Mutex
+	record         record
+	seen           attributes // of the dump in the record
+	dumped         snapshot   // of that dump; zero if it is from an earlier run
+	recordedWrites int64      // respserver.Changes.Writes as of record.StoreKeys
+	hasMarker      bool       // the store has taken over the append-only files
 
 	mu struct {
 		sync.Mutex
@@ -116,14 +119,17 @@ func (k *Keeper) renewRecord() {
 }
 
 func (k *Keeper) runTicks(ctx context.Context) {
-	ticker := time.NewTicker(tickInterval)
-	defer ticker.Stop()
-	for {
+	for interval := tickInterval; ; {
+		writes := k.env.countChanges().Writes
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
-			k.tick(ctx)
+		case <-cadence.After(interval):
+		}
+		k.tick(ctx)
+		interval = tickInterval
+		if k.env.countChanges().Writes == writes {
+			interval = idleInterval
 		}
 	}
 }
@@ -190,10 +196,12 @@ func (k *Keeper) observeVolume() {
 	r.LossTime, r.Precious = max(r.LossTime, lossTime), isPrecious
 	age := now.Sub(time.Unix(r.Time, 0))
 	isSizeNew := keys > 2*r.StoreKeys || 2*keys < r.StoreKeys && age > health.MaxWarmUpSeconds*time.Second
-	if isSizeNew || age > recordInterval {
-		r.StoreKeys = keys
+	writes := k.env.countChanges().Writes
+	isOutdated := age > recordInterval && (writes != k.recordedWrites || keys != r.StoreKeys)
+	if isSizeNew || isOutdated {
+		r.StoreKeys, k.recordedWrites = keys, writes
 	}
-	if isDumpNew || isLossNew || isSizeNew || age > recordInterval {
+	if isDumpNew || isLossNew || isSizeNew || isOutdated {
 		r.UnseenFrom = max(r.UnseenFrom, now.Add(-recordInterval).Unix())
 		k.renewRecord()
 	}

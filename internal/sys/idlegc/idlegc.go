@@ -5,6 +5,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/distributedstorage/ds/internal/sys/cadence"
 )
 
 const (
@@ -19,15 +21,13 @@ const (
 
 // Run releases memory after each burst of allocations, until ctx is done.
 func Run(ctx context.Context) {
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
 	var s schedule
 	allocated := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}}
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
+		case <-cadence.After(interval):
 		}
 		if metrics.Read(allocated); s.endInterval(allocated[0].Value.Uint64()) {
 			debug.FreeOSMemory()

@@ -43,14 +43,18 @@ type dumpJob struct {
 }
 
 // saveDump implements respserver.Config.Save. dsctl replaces the file atomically, and sets backup-time.
-func (d *dumper) saveDump(ctx context.Context, dir string, serve func(net.Conn)) error {
+func (d *dumper) saveDump(ctx context.Context, dir string, serve func(net.Conn)) (keys int64, err error) {
 	log := d.log.With(zap.String("file", filepath.Join(d.cfg.BackupDir, d.cfg.DumpName)))
 	log.Info("writing a dump")
-	var summary strings.Builder
-	args := []string{"backup", "--force", d.cfg.DumpName}
+	var summary bytes.Buffer
+	args := []string{"backup", "--force", "--json", d.cfg.DumpName}
 	notes, err := d.runJob(ctx, dumpJob{args, serve, guardLastBytes(dir), &summary, func() {}})
-	logDump(log, summary.String()+notes, err)
-	return err
+	if err == nil {
+		keys, err = parseKeys(summary.Bytes())
+		log = log.With(zap.Int64("keys", keys))
+	}
+	logDump(log, notes, err)
+	return keys, err
 }
 
 // sendDump implements respserver.Config.Sync. Without a backup directory, the temporary files are on the journal's
@@ -87,8 +91,13 @@ func (d *dumper) writeKeptDump(ctx context.Context, r respserver.KeptDumpRequest
 	} else if err != nil {
 		return 0, err
 	}
+	return parseKeys(summary.Bytes())
+}
+
+// parseKeys takes the output of dsctl backup --json.
+func parseKeys(summary []byte) (int64, error) {
 	var result struct{ Keys int64 }
-	err = json.Unmarshal(summary.Bytes(), &result)
+	err := json.Unmarshal(summary, &result)
 	return result.Keys, err
 }
 

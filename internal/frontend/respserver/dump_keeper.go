@@ -13,15 +13,18 @@ import (
 // final dump.
 const drainBeforeDump = 3 * time.Second
 
+// WriteDump writes the dump that a client has asked for to a directory.
+type WriteDump func(dir string) (keys int64, err error)
+
 // DumpKeeper keeps a dump of the store up to date.
 type DumpKeeper interface {
 	// Begin is called once the ports are bound, before any client can write.
 	Begin(*Server)
-	// RunSave calls write, which writes the dump of a SAVE or BGSAVE to a directory.
-	RunSave(write func(dir string) error) error
-	// RunFinalSave writes the files of a stop for SHUTDOWN SAVE, while no client can write. It may call save, which is
-	// like the argument of RunSave. The store stops if it succeeds, and otherwise keeps serving.
-	RunFinalSave(ctx context.Context, save func(dir string) error) error
+	// RunSave calls write for a SAVE or BGSAVE.
+	RunSave(ctx context.Context, write WriteDump) error
+	// RunFinalSave writes the files of a stop for SHUTDOWN SAVE, while no client can write. It may call save.
+	// The store stops if it succeeds, and otherwise keeps serving.
+	RunFinalSave(ctx context.Context, save WriteDump) error
 	// DescribeDump must not wait for a dump.
 	DescribeDump() resp.KeptDump
 	// RequestRewrite starts the rewrite of BGREWRITEAOF. It must not wait for a dump, nor must DescribeLog.

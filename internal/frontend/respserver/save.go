@@ -132,11 +132,12 @@ func (s *Server) runUntilStop(ctx context.Context, run func(context.Context) err
 }
 
 func (s *Server) writeDump(ctx context.Context) error {
-	write := func(dir string) error { return s.cfg.Save(ctx, dir, s.ServeTrusted) }
+	write := func(dir string) (int64, error) { return s.cfg.Save(ctx, dir, s.ServeTrusted) }
 	if s.cfg.Keeper == nil {
-		return write(s.Settings().BackupDir)
+		_, err := write(s.Settings().BackupDir)
+		return err
 	}
-	return s.cfg.Keeper.RunSave(write)
+	return s.cfg.Keeper.RunSave(ctx, write)
 }
 
 // replyToSave completes a SAVE. Only the log has the cause of a failure, since it may name keys that the

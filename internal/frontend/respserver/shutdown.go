@@ -71,9 +71,10 @@ func (s *Server) writeFinalSave(ctx context.Context) error {
 	if err := s.awaitWrites(ctx); err != nil {
 		return err
 	}
-	save := func(dir string) error { return s.cfg.Save(ctx, dir, s.ServeTrusted) }
+	save := func(dir string) (int64, error) { return s.cfg.Save(ctx, dir, s.ServeTrusted) }
 	if s.cfg.Keeper == nil {
-		return save(s.Settings().BackupDir)
+		_, err := save(s.Settings().BackupDir)
+		return err
 	}
 	return s.cfg.Keeper.RunFinalSave(ctx, save)
 }

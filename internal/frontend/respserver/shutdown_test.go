@@ -36,13 +36,13 @@ func startDumpingPort(t *testing.T, keeper DumpKeeper) *dumpingPort {
 	p.Server, p.engine = startPort(t, func(c *Config) {
 		c.Keeper, c.Submit = keeper, c.Engine.(*mapEngine).Submit
 		c.Shutdown = func(options resp.Shutdown, _ string) { p.stops <- options }
-		c.Save = func(ctx context.Context, _ string, _ func(net.Conn)) error {
+		c.Save = func(ctx context.Context, _ string, _ func(net.Conn)) (int64, error) {
 			p.begun <- struct{}{}
 			select {
 			case err := <-p.results:
-				return err
+				return 0, err
 			case <-ctx.Done():
-				return ctx.Err()
+				return 0, ctx.Err()
 			}
 		}
 	})
@@ -157,12 +157,16 @@ type fakeKeeper struct {
 	log  resp.KeptLog
 }
 
-func (*fakeKeeper) Begin(*Server)                          {}
-func (*fakeKeeper) RunSave(write func(string) error) error { return write("") }
-func (*fakeKeeper) AddProblems(*health.Report)             {}
-func (*fakeKeeper) Finish()                                {}
+func (*fakeKeeper) Begin(*Server) {}
+func (*fakeKeeper) RunSave(_ context.Context, write WriteDump) error {
+	_, err := write("")
+	return err
+}
 
-func (*fakeKeeper) RunFinalSave(context.Context, func(string) error) error { return errDump }
+func (*fakeKeeper) AddProblems(*health.Report) {}
+func (*fakeKeeper) Finish()                    {}
+
+func (*fakeKeeper) RunFinalSave(context.Context, WriteDump) error { return errDump }
 
 func (k *fakeKeeper) setDump(to resp.KeptDump) {
 	k.Lock()

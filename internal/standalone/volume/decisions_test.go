@@ -85,6 +85,10 @@ func TestSchedule(t *testing.T) {
 	s.recordAttempt(at(201), at(201), errors.New("failed"))
 	expect(205, 5, false, true)
 	expect(206, 5, true, true)
+	s.recordDump(at(30_000))
+	s.recordAttempt(at(206), at(30_000), nil) // the machine was suspended
+	expect(30_899, 5, false, false)
+	expect(30_900, 5, true, false)
 }
 
 func TestTheLastAndTheLargestDumpStay(t *testing.T) {
@@ -98,7 +102,7 @@ func TestADamagedRecordIsNotBelieved(t *testing.T) {
 	v := layout{fs: host, data: dir}
 	require.NoError(t, v.writeRecord(dir, record{Dump: "abc"}))
 	require.Equal(t, v.readRecord().Dump, "abc")
-	path := filepath.Join(dir, recordFile)
+	path := filepath.Join(dir, RecordFile)
 	text := require.ReadFile(t, path)
 	text[len(`{"Record":{"Dump":"`)] ^= 2
 	require.NoError(t, os.WriteFile(path, text, 0o600))

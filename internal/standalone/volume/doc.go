@@ -25,7 +25,7 @@
 //
 // # Automatic dumps
 //
-//   - They take at most a tenth of the time. The status warns of an overdue dump, and
+//   - They take a tenth of the time, but pause for at most 15 minutes. The status warns of an overdue dump, and
 //     rdb_changes_since_last_save counts the records that it lacks.
 //   - They give way to all other dumps, ignore --backup-dir, do not count for the alert BackupLate, and
 //     leave a mounted or linked file alone.

@@ -31,7 +31,6 @@ func (k *Keeper) replaceDump(ctx context.Context, final bool) error {
 	if err := k.keepPrevious(ctx, keys); err != nil {
 		return err
 	}
-	k.record.StoreKeys = keys
 	if err := k.installDump(path, keys, begun); err != nil {
 		return err
 	}
@@ -47,32 +46,56 @@ func (k *Keeper) writeScratchDump(ctx context.Context, final bool) (path string,
 }
 
 // RunSave interrupts an automatic dump, which may lack the latest writes, and lets a client write its own.
-func (k *Keeper) RunSave(write func(dir string) error) error {
+func (k *Keeper) RunSave(ctx context.Context, write respserver.WriteDump) error {
 	k.setSaving(true)
 	defer k.setSaving(false)
 	k.files.Lock()
 	defer k.files.Unlock()
 	if !k.env.sharesDump {
-		return write(k.settings.BackupDir)
+		_, err := write(k.settings.BackupDir)
+		return err
 	}
 	begun := k.takeSnapshot()
 	if k.externalDump { // only dsctl follows a link
-		return k.saveInPlace(write, begun)
+		return k.saveInPlace(ctx, write, begun)
 	}
 	defer k.fs.RemoveAll(k.scratch)
-	if err := write(k.scratch); err != nil {
+	keys, err := write(k.scratch)
+	if err != nil {
 		return err
 	}
-	return k.installDump(filepath.Join(k.scratch, k.settings.Redis.Dump), 0, begun)
+	path := filepath.Join(k.scratch, k.settings.Redis.Dump)
+	if err := k.keepPreviousIfRoom(ctx, keys, nextDumpFactor*k.fs.readAttributes(path).bytes); err != nil {
+		return err
+	}
+	return k.installDump(path, keys, begun)
 }
 
-func (k *Keeper) saveInPlace(write func(dir string) error, begun snapshot) error {
+func (k *Keeper) saveInPlace(ctx context.Context, write respserver.WriteDump, begun snapshot) error {
+	copyAndDump := k.record.Bytes + nextDumpFactor*k.env.countBytes()
+	if err := k.keepPreviousIfRoom(ctx, k.env.countKeys(), copyAndDump); err != nil {
+		return err
+	}
 	previous := k.fs.readAttributes(k.dump)
-	if err := write(k.data); err != nil {
+	keys, err := write(k.data)
+	if err != nil {
 		return err
 	}
 	k.inheritMode(k.dump, previous)
-	k.recordDump(k.sumFiles(k.dump), 0, begun)
+	k.recordDump(k.sumFiles(k.dump), keys, begun)
+	return nil
+}
+
+// keepPreviousIfRoom is keepPrevious for a client's dump. Unlike an automatic one, that dump does not wait for free
+// space, so the previous one could take the space of the next, or of the keys.
+func (k *Keeper) keepPreviousIfRoom(ctx context.Context, keys, neededBytes int64) error {
+	k.observeVolume()
+	if k.hasRoomFor(neededBytes) {
+		return k.keepPrevious(ctx, keys)
+	}
+	if k.record.isWorthKeeping(keys) {
+		k.log.Warn("keys were deleted or lost, but the disk has no room to keep the earlier dump", zap.String("file", k.dump))
+	}
 	return nil
 }
 
@@ -86,6 +109,7 @@ func (k *Keeper) setSaving(saving bool) {
 }
 
 func (k *Keeper) installDump(path string, keys int64, begun snapshot) error {
+	k.record.StoreKeys = keys
 	if err := k.installFile(path, k.dump, &k.record.Next); err != nil {
 		return err
 	}

@@ -124,13 +124,13 @@ func (v layout) copyFile(from, to string) error {
 	return v.readFile(context.Background(), from, func(r io.Reader) error { return v.replaceFile(to, r, modified) })
 }
 
-// keepFile gives a file a second name, or copies it if the file system has no links.
+// keepFile gives a file a second name. It makes a copy if the file is external, or the file system has no links.
 func (v layout) keepFile(from, to string) error {
 	if err := v.makeDir(filepath.Dir(to)); err != nil {
 		return err
 	}
 	_ = v.fs.Remove(to)
-	if err := v.fs.Link(from, to); err != nil {
+	if v.fs.isExternal(from) || v.fs.Link(from, to) != nil {
 		return v.copyFile(from, to)
 	}
 	return hostfs.SyncDir(v.fs, filepath.Dir(to))

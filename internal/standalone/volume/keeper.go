@@ -241,7 +241,7 @@ func (k *Keeper) AddProblems(rep *health.Report) {
 	if !k.mu.isOverdue(time.Now()) {
 		return
 	}
-	cause := "Dumps take at most a tenth of the time."
+	cause := "After a slow dump, the next one waits for up to 15 minutes."
 	switch {
 	case errors.Is(k.mu.failure, router.ErrNoRoom):
 		cause = "The disk has too little free space for a dump."

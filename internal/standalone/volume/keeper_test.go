@@ -2,6 +2,7 @@ package volume
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strconv"
 	"testing"
@@ -32,9 +33,9 @@ func (m *model) duringNextDump(event func(context.Context) error) {
 
 // saveQuietly is a SAVE whose dump does not fail.
 func (m *model) saveQuietly() error {
-	return m.keeper.RunSave(func(dir string) error {
+	return m.keeper.RunSave(context.Background(), func(dir string) (int64, error) {
 		m.disk.writeDurably(dir+"/dump.rdb", encodeDump(m.value))
-		return nil
+		return int64(min(m.value, 1)), nil
 	})
 }
 
@@ -269,4 +270,35 @@ func TestFilesOfOthersAreLeftAlone(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSaveAfterAFlushKeepsTheEarlierDumpIfThereIsRoom(t *testing.T) {
+	for _, isFull := range []bool{false, true} {
+		runQuietStore(t, func(t *testing.T, m *model) {
+			require.NoError(t, m.saveQuietly())
+			earlier := m.disk.read(dumpPath)
+			m.changes.Flushes++
+			m.write()
+			m.disk.isFull = isFull
+			require.NoError(t, m.saveQuietly())
+			files := slices.Collect(maps.Values(m.disk.cloneSynced().readFiles()))
+			require.Equal(t, slices.Contains(files, earlier), !isFull)
+		})
+	}
+}
+
+func TestIdleKeeperWritesNothing(t *testing.T) {
+	runQuietStore(t, func(t *testing.T, m *model) {
+		m.settings.SaveRules = nil
+		renewsRecord := func() bool {
+			before := m.keeper.readRecord().Written
+			<-time.After(2 * recordInterval)
+			m.tick()
+			return m.keeper.readRecord().Written != before
+		}
+		require.Equal(t, renewsRecord(), true)
+		require.Equal(t, renewsRecord(), false)
+		m.write()
+		require.Equal(t, renewsRecord(), true)
+	})
 }

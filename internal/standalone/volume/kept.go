@@ -10,6 +10,9 @@ import (
 	"go.uber.org/zap"
 )
 
+// nextDumpFactor is the free space that a dump needs while it is written, in units of its size.
+const nextDumpFactor = 3
+
 // locateOriginal returns where a file of Redis is kept. The same contents take no space twice.
 func (v layout) locateOriginal(path string, sum checksum) string {
 	return filepath.Join(v.kept, "redis-"+string(sum), filepath.Base(path))
@@ -36,7 +39,6 @@ func (k *Keeper) keepOriginalDump() error {
 // copyOrLinkDump prefers a copy, because cp and redis-cli --rdb overwrite a file in place. It makes a link if the
 // copy would take the space that the next dump needs.
 func (k *Keeper) copyOrLinkDump(to string) error {
-	const nextDumpFactor = 3
 	hasRoom := k.hasRoomFor((1 + nextDumpFactor) * k.record.Bytes)
 	if hasRoom && k.makeDir(filepath.Dir(to)) == nil && k.copyFile(k.dump, to) == nil {
 		return nil
@@ -64,10 +66,10 @@ func (k *Keeper) keepPrevious(ctx context.Context, keys int64) error {
 	if err := k.followDecline(keys, now); err != nil {
 		return err
 	}
-	if r.Keys > 2*keys || r.Precious && r.Keys > 0 {
+	if r.isWorthKeeping(keys) {
 		return k.keepLossDump(k.dump, lossDump{now, r.Keys})
 	}
-	if r.Own {
+	if r.Own || k.externalDump { // such a file belongs to whoever has mounted it
 		return nil
 	}
 	to := filepath.Join(k.kept, "overwritten.rdb")
@@ -78,3 +80,6 @@ func (k *Keeper) keepPrevious(ctx context.Context, keys int64) error {
 	}
 	return err
 }
+
+// isWorthKeeping reports whether the dump is from before a loss, given the keys of its successor.
+func (r *record) isWorthKeeping(keys int64) bool { return r.Keys > 2*keys || r.Precious && r.Keys > 0 }

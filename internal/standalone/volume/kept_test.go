@@ -55,3 +55,14 @@ func TestOverwritingTheDumpSparesTheOriginal(t *testing.T) {
 	require.NoError(t, os.WriteFile(k.dump, []byte("backup"), 0o600))
 	require.Equal(t, string(require.ReadFile(t, k.locateOriginal(k.dump, k.record.Dump))), "original")
 }
+
+// A link to a link would show the next dump too.
+func TestLinkedDumpIsKeptAsACopy(t *testing.T) {
+	k, target := newIdleKeeper(t), filepath.Join(t.TempDir(), "target")
+	require.NoError(t, os.WriteFile(target, []byte("before"), 0o600))
+	require.NoError(t, os.Symlink(target, k.dump))
+	k.record = record{Dump: k.sumFiles(k.dump), Keys: 9, Own: true}
+	require.NoError(t, k.keepPrevious(t.Context(), 0))
+	require.NoError(t, os.WriteFile(target, []byte("after"), 0o600))
+	require.Equal(t, string(require.ReadFile(t, filepath.Join(k.kept, k.listNames(k.kept)[0]))), "before")
+}

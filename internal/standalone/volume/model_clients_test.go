@@ -69,17 +69,22 @@ func (m *model) checkPrecious(d *disk) {
 	m.expect(isKept, "the dump of %d, from before a loss, is gone", decodeDump(m.precious))
 }
 
-func (m *model) writeClientDump(dir string) error { return m.writeDump(dir + "/dump.rdb") }
+func (m *model) writeClientDump(dir string) (int64, error) {
+	return int64(min(m.value, 1)), m.writeDump(dir + "/dump.rdb")
+}
 
 func (m *model) save() {
 	m.note("SAVE")
 	value := m.value
-	m.promises = promises{} // as in Redis, it overwrites any dump
-	if m.keeper.RunSave(m.writeClientDump) != nil || m.crashed != nil {
+	if m.disk.isFull { // it overwrites any dump
+		m.promises = promises{}
+	}
+	if m.keeper.RunSave(context.Background(), m.writeClientDump) != nil || m.crashed != nil {
 		return
 	}
 	contents := m.disk.cloneSynced().read(dumpPath)
 	m.expect(decodeDump(contents) == value, "SAVE has succeeded, but the dump lacks %d", value)
+	m.checkPrecious(m.disk.cloneSynced())
 	m.backups = append(m.backups, backup{value, map[string]string{dumpPath: contents}})
 }
 

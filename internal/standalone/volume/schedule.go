@@ -10,6 +10,8 @@ import (
 const (
 	// restFactor is the pause after an attempt in units of its duration, so that dumps take a tenth of the time.
 	restFactor = 9
+	// maxRest limits that pause. A dump may have taken hours because the machine was suspended, or its disk hung.
+	maxRest = 15 * time.Minute
 	// retryPause is the least pause after a failure, as in Redis.
 	retryPause = 5 * time.Second
 	// overdueAfter is how long a dump may be due before the status shows it.
@@ -45,7 +47,7 @@ func (s *schedule) isOverdue(now time.Time) bool {
 
 // recordAttempt begins the pause after an automatic dump.
 func (s *schedule) recordAttempt(began, now time.Time, failure error) {
-	pause := restFactor * now.Sub(began)
+	pause := min(restFactor*now.Sub(began), maxRest)
 	if failure != nil {
 		pause = max(pause, retryPause)
 	}

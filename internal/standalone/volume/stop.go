@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/distributedstorage/ds/internal/frontend/resp"
+	"github.com/distributedstorage/ds/internal/frontend/respserver"
 )
 
 // withoutDump is the consequence of a stop without a final dump.
@@ -29,7 +30,7 @@ func (k *Keeper) RequestStop(cause error) {
 
 // RunFinalSave writes the files on which Redis can start, for SHUTDOWN SAVE. Finish writes them again only if the
 // store itself has changed keys since, as when they expire.
-func (k *Keeper) RunFinalSave(ctx context.Context, save func(dir string) error) (err error) {
+func (k *Keeper) RunFinalSave(ctx context.Context, save respserver.WriteDump) (err error) {
 	defer func() {
 		if err != nil {
 			k.log.Error("SHUTDOWN SAVE has not written Redis' files", zap.Error(err))
@@ -39,7 +40,7 @@ func (k *Keeper) RunFinalSave(ctx context.Context, save func(dir string) error) 
 		return errExternalDump
 	}
 	if k.externalDump { // only SAVE follows a link
-		if err := k.RunSave(save); err != nil {
+		if err := k.RunSave(ctx, save); err != nil {
 			return err
 		}
 	}

@@ -25,6 +25,9 @@ const countBits = 43
 // and therefore sort as older.
 const epochFormatBit = 1 << 63
 
+// LastEpoch is the highest epoch. Its versions must end before First(LastEpoch + 1), which must not wrap.
+const LastEpoch = (epochFormatBit-1)>>countBits - 1
+
 // First returns the Seq just below the first version of an epoch.
 func First(epoch uint64) uint64 { return epochFormatBit | epoch<<countBits }
 

@@ -3,10 +3,12 @@ package router
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/frontend/resp"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/ops/health"
 	"github.com/distributedstorage/ds/internal/router/journal"
@@ -50,12 +52,19 @@ type Leadership struct {
 // ErrReplaced stops a leader when a server has seen a later leader.
 var ErrReplaced = errors.New("a server has seen a newer leader")
 
+var errNoEpoch = fmt.Errorf("the store has used all %d epochs, one for each start or failover: "+
+	"restore its last dump or backup into a new store", kv.LastEpoch)
+
 // nextEpoch returns the epoch for a new core. It is already durable.
 func (r *Router) nextEpoch(j *journal.Journal) (uint64, error) {
-	if r.cfg.Leadership != nil {
-		return r.cfg.Leadership.Epoch, nil
+	l := r.cfg.Leadership
+	switch {
+	case l != nil && l.Epoch <= kv.LastEpoch:
+		return l.Epoch, nil
+	case l == nil && j.Identity().Epoch < kv.LastEpoch:
+		return j.NextEpoch()
 	}
-	return j.NextEpoch()
+	return 0, errNoEpoch
 }
 
 // startTime returns the time at which a core starts. In a raft group, the wall clock continues from the

@@ -16,6 +16,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/frontend/respserver"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/test/require"
@@ -73,6 +74,34 @@ func TestPortTakenLeavesNothingRunning(t *testing.T) {
 	other := New(cfg)
 	other.newCore = func(step.Config) core { return newFakeCore() }
 	require.ErrorContains(t, other.Start(context.Background()), "--servers")
+}
+
+func TestPortTakenUsesNoEpoch(t *testing.T) {
+	fs, taken := vfs.NewMem(), require.Listen(t).Addr().String()
+	for flag, take := range map[string]func(*Config){
+		"--servers":  func(c *Config) { c.Servers = taken },
+		"--clients":  func(c *Config) { c.Clients = taken },
+		"--tls-port": func(c *Config) { c.TLSPort = taken },
+		"--sentinel": func(c *Config) { c.Sentinel = taken },
+	} {
+		cfg := testConfig(fs)
+		take(&cfg)
+		require.ErrorContains(t, New(cfg).Start(t.Context()), flag)
+	}
+	first := newFakeCore()
+	startFake(t, testConfig(fs), first)
+	require.Equal(t, first.cfg.Epoch, 1)
+}
+
+func TestLastEpoch(t *testing.T) {
+	require.Equal(t, kv.Version{Seq: kv.First(kv.LastEpoch + 1)}.Epoch(), kv.LastEpoch+1) // the end of its versions
+	require.Equal(t, kv.Version{Seq: kv.First(kv.LastEpoch + 2)}.Epoch(), 0)
+	for epoch, want := range map[uint64]error{kv.LastEpoch: nil, kv.LastEpoch + 1: errNoEpoch} {
+		var r Router
+		r.cfg.Leadership = &Leadership{Epoch: epoch}
+		_, err := r.nextEpoch(nil)
+		require.Equal(t, err, want)
+	}
 }
 
 func TestWaitEndsWithItsContext(t *testing.T) {

@@ -3,9 +3,11 @@ package respserver
 import (
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/sys/heaproom"
 )
 
@@ -123,4 +125,24 @@ func (s *Server) reject(nc net.Conn, reason string) {
 	_, _ = nc.Write([]byte("-ERR max number of clients reached\r\n"))
 	_ = nc.Close()
 	s.cfg.Observe(Event{Kind: EventRejected, Addr: nc.RemoteAddr().String(), Reason: reason})
+}
+
+// OpenPorts listens on the ports for clients. A listener is nil if its port is off.
+func OpenPorts(settings *config.Router, withTLS bool) (plain, encrypted net.Listener, err error) {
+	if port := settings.PlainPort(); port.Enabled() {
+		plain, err = port.Open()
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("the client port can't be opened: %w; choose another --clients, --bind-hosts or --unixsocket", err)
+	}
+	if withTLS {
+		encrypted, err = settings.EncryptedPort().Open()
+	}
+	if err == nil {
+		return plain, encrypted, nil
+	}
+	if plain != nil {
+		_ = plain.Close()
+	}
+	return nil, nil, fmt.Errorf("the TLS client port can't be opened: %w; choose another --tls-port", err)
 }

@@ -21,18 +21,6 @@ type tlsPort struct {
 // handshakeTimeout limits a client's TLS handshake.
 const handshakeTimeout = 10 * time.Second
 
-// listenTLS opens the TLS port, if one is configured.
-func (s *Server) listenTLS() (err error) {
-	s.tlsPort.conns = map[net.Conn]struct{}{}
-	if s.cfg.TLS == nil {
-		return nil
-	}
-	if s.tlsPort.listener = s.cfg.TLSListener; s.tlsPort.listener == nil {
-		s.tlsPort.listener, err = s.cfg.Settings.EncryptedPort().Open()
-	}
-	return err
-}
-
 // TLSAddr returns the TLS listen address, or nil if there is none.
 func (s *Server) TLSAddr() net.Addr {
 	if s.tlsPort.listener == nil {

@@ -47,10 +47,13 @@ func New(addr string, probe Probe, metrics prometheus.Gatherer) *Server {
 	s := &Server{addr: addr, ended: make(chan struct{})}
 	mux := http.NewServeMux()
 	serveProbes(mux, probe)
-	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
 	if r, ok := probe.(Reporter); ok {
 		s.serveReports(mux, r)
+		problems := prometheus.NewRegistry()
+		problems.MustRegister(&problemCollector{reporter: r})
+		metrics = prometheus.Gatherers{metrics, problems}
 	}
+	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
 	// pprof.Cmdline is omitted because the command line may contain passwords.
 	mux.HandleFunc("/debug/pprof/", onLoopback(pprof.Index))
 	mux.HandleFunc("/debug/pprof/profile", onLoopback(pprof.Profile))

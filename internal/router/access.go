@@ -64,17 +64,17 @@ func (p *frontend) reportAccess(rep *health.Report) {
 	switch expired, err := p.certs.Expiry(); {
 	case expired:
 		rep.Add(health.Problem{
-			Level: health.Failing, Say: "The TLS certificate has expired",
+			Code: health.CodeCertificateExpired, Level: health.Failing, Say: "The TLS certificate has expired",
 			About: "Clients can't connect over TLS, because " + err.Error() + ".",
 		})
 	case err != nil:
-		rep.Warn("The TLS certificate expires soon", "Clients will be refused, because "+err.Error()+".")
+		rep.Warn(health.CodeCertificateExpires, "The TLS certificate expires soon", "Clients will be refused, because "+err.Error()+".")
 	}
 	reportNotLoaded(rep, "A stored user or setting was not loaded", port.NotLoaded())
 	reportNotLoaded(rep, "A stored function library was not loaded", port.BrokenLibraries())
 	// Only a warning: a firewall, or the port mapping of a container, may keep other hosts out.
 	if addresses := p.cfg.exposedAddresses(); addresses != "" && port.Open() {
-		rep.Warn("No password is set", "Any client that reaches "+addresses+" can read and change all data. "+
+		rep.Warn(health.CodeNoPassword, "No password is set", "Any client that reaches "+addresses+" can read and change all data. "+
 			"Start the router with --requirepass or --protected-mode, unless the network keeps others out.")
 	}
 }
@@ -83,7 +83,8 @@ func (p *frontend) reportAccess(rep *health.Report) {
 func reportNotLoaded(rep *health.Report, summary string, reasons []string) {
 	const maxShown = 5
 	if len(reasons) > 0 {
-		rep.Add(health.Problem{Level: health.Needy, Say: summary, About: strings.Join(reasons[:min(len(reasons), maxShown)], " ")})
+		about := strings.Join(reasons[:min(len(reasons), maxShown)], " ")
+		rep.Add(health.Problem{Code: health.CodeNotLoaded, Level: health.Needy, Say: summary, About: about})
 	}
 }
 

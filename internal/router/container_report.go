@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/frontend/respserver"
 	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
@@ -16,32 +17,41 @@ type Volume struct {
 	HasArchive bool        // the directory of --archive is on the same disk
 }
 
-// addContainer completes the report of a one-container store. A store that has more servers keeps their
-// page. f is nil if the core has not responded.
-func (r *Router) addContainer(ctx context.Context, rep *health.Report, f *health.Facts, dumpWarnings []health.Problem) {
-	if r.cfg.InspectVolume == nil || len(rep.Servers) > 1 {
-		return
-	}
-	facts := health.ContainerFacts{DumpWarnings: dumpWarnings, News: r.events.history.listContainerEvents()}
-	if port := r.front.port.Load(); port != nil && f != nil {
-		settings, stats := port.Settings(), port.Stats()
-		facts.Durability, facts.OffSiteBackup = settings.Core.Durability, settings.OffSiteBackupTime
-		facts.Evicts, facts.LimitRefuses = stats.Evicts, stats.LimitRefuses
-		volume, known := r.inspectVolume(ctx)
-		facts.LocalArchive = volume.HasArchive
-		saves := port.DescribeSaves()
-		facts.RewriteFailed = saves.Log.Failed
-		if known {
-			facts.Dump = &volume.Dump
-			facts.Dump.Current, facts.Dump.Failed = saves.Kept.Unsaved == 0, saves.Failed
-			facts.Dump.Automatic = len(settings.SaveRules) > 0
-		}
-	}
-	rep.AddContainer(f, &facts)
+func unknownContainer() *health.ContainerFacts {
+	return &health.ContainerFacts{OffSite: health.OffSite{Kind: health.OffSiteUnknown}}
 }
 
-// inspectVolume returns false if the disk does not respond. All reports then share one blocked goroutine.
+// checkCopies adds the problems of dumps and backups to a report, and describes those copies for a container's page.
+func (r *Router) checkCopies(ctx context.Context, rep *health.Report, port *respserver.Server, c *health.ContainerFacts) {
+	settings, saves := port.Settings(), port.DescribeSaves()
+	if r.cfg.Keeper != nil {
+		r.cfg.Keeper.AddProblems(rep)
+	}
+	rep.CheckSaves(health.Saves{DumpName: r.cfg.DumpName, DumpFailed: saves.Failed, RewriteFailed: saves.Log.Failed})
+	volume, known := r.inspectVolume(ctx)
+	c.OffSite = rep.CheckOffSite(settings.OffSiteBackupTime, volume.HasArchive)
+	c.Durability = settings.Core.Durability
+	if known {
+		c.Dump = &volume.Dump
+		c.Dump.Current, c.Dump.Failed = saves.Kept.Unsaved == 0, saves.Failed
+		c.Dump.Automatic = len(settings.SaveRules) > 0
+	}
+}
+
+// addContainer completes the report of a one-container store. A store that has more servers keeps their page.
+func (r *Router) addContainer(rep *health.Report, facts *health.ContainerFacts) {
+	if r.cfg.InspectVolume != nil && len(rep.Servers) <= 1 {
+		facts.News = r.events.history.listContainerEvents()
+		rep.AddContainer(facts)
+	}
+}
+
+// inspectVolume returns false if the store is no container, or if the disk does not respond. All reports then share
+// one blocked goroutine.
 func (r *Router) inspectVolume(ctx context.Context) (Volume, bool) {
+	if r.cfg.InspectVolume == nil {
+		return Volume{}, false
+	}
 	ctx, cancel := context.WithTimeout(ctx, volumeTimeout)
 	defer cancel()
 	select {

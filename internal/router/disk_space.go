@@ -46,6 +46,7 @@ func (r *Router) checkDiskSpace() {
 		return
 	}
 	r.disk.warnSlowSync(j.SyncDuration()) // also reports a sync that never returns
+	r.disk.countInodes()
 	capacity := r.disk.journalCapacity(j)
 	r.disk.uncheckedRoom.Store(max(capacity/checkShare, minCheckBytes))
 	diskID, used := j.MeasureFiles()
@@ -60,6 +61,14 @@ type diskMonitor struct {
 
 	uncheckedRoom atomic.Int64  // bytes that the journal may write before the next check is due
 	due           chan struct{} // has room for one signal
+
+	inodes atomic.Pointer[hostfs.Inodes] // nil until the first check
+}
+
+func (d *diskMonitor) countInodes() {
+	if d.cfg.FS == nil {
+		d.inodes.Store(new(hostfs.CountInodes(d.cfg.Data)))
+	}
 }
 
 // countWrites makes a check due if a step's rows use up uncheckedRoom. It does not block.

@@ -105,6 +105,9 @@ var eventSpecs = [...]eventSpec{
 	step.EventRevivedDeleted:     {"revived_collections", "Deleted or renamed collections that returned after the loss of a disk, and were deleted again.", zap.WarnLevel, "a deleted or renamed collection returned after the loss of a disk, and was deleted again", nil},
 }
 
+// minReportedPauseMillis keeps the usual pauses of a busy host out of the log and the events. The metric counts them.
+const minReportedPauseMillis = 1000
+
 // eventObserver handles the core's events.
 type eventObserver struct {
 	*base
@@ -127,6 +130,9 @@ func (o *eventObserver) observe(e *step.Event) {
 	}
 	if e.Kind == step.EventPause && e.N >= o.cfg.Core.AwayMillis/2 {
 		o.resumedAt.Store(new(time.Now()))
+	}
+	if e.Kind == step.EventPause && e.N < minReportedPauseMillis {
+		return
 	}
 	spec := &eventSpecs[e.Kind]
 	if spec.level >= zap.InfoLevel {

@@ -42,3 +42,13 @@ func TestPausedWithin(t *testing.T) {
 		t.Error("a long pause does not count, or counts forever")
 	}
 }
+
+func TestShortPausesAreNoEvents(t *testing.T) {
+	r := New(testConfig(nil))
+	r.events.observe(&step.Event{Kind: step.EventPause, N: minReportedPauseMillis - 1})
+	short := len(r.events.history.listContainerEvents())
+	r.events.observe(&step.Event{Kind: step.EventPause, N: minReportedPauseMillis})
+	if long := len(r.events.history.listContainerEvents()); short != 0 || long != 1 {
+		t.Errorf("%d events after a short pause, and %d after a long one", short, long)
+	}
+}

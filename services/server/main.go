@@ -59,6 +59,7 @@ func serve(settings config.Server) error {
 	log := settings.Logging.Logger()
 	defer log.Sync()
 	settings.LogStart(log, "server starts")
+	ops.CheckStorage(settings.Data, log)
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	// 3. Open the ops port first, so that it can report startup progress. It closes last.

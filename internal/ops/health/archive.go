@@ -37,10 +37,12 @@ type Archive struct {
 	Released  bool `json:"released,omitempty"`
 
 	// These are zero while they are unknown.
-	Bytes     int64             `json:"bytes,omitempty"`  // of all segments
-	Growth    int64             `json:"growth,omitempty"` // bytes uploaded per day, measured over the last day at most
-	Retention *ArchiveRetention `json:"retention,omitempty"`
-	Disk      *ArchiveDisk      `json:"disk,omitempty"` // nil for a bucket
+	Bytes      int64             `json:"bytes,omitempty"`       // of all segments
+	Growth     int64             `json:"growth,omitempty"`      // bytes uploaded per day, measured over the last day at most
+	Files      int64             `json:"files,omitempty"`       // segments
+	FileGrowth int64             `json:"file_growth,omitempty"` // per day, as Growth
+	Retention  *ArchiveRetention `json:"retention,omitempty"`
+	Disk       *ArchiveDisk      `json:"disk,omitempty"` // nil for a bucket
 }
 
 // Gap is a period without restore points. From and To are the points on either side.

@@ -32,8 +32,8 @@ func (r *Report) addPromotion(s *ArchiveStatus) {
 	const say = "The archive has no restore point since the promotion"
 	const risk = "Until its new base is complete, this store's writes are neither backed up nor sent to a standby."
 	if s.Error != "" {
-		r.Add(Problem{Needy, say, risk + " The archiver reports: " + s.describeError()})
+		r.Add(Problem{CodeArchiveNeedsBase, Needy, say, risk + " The archiver reports: " + s.describeError()})
 		return
 	}
-	r.Add(Problem{Healing, say, risk})
+	r.Add(Problem{CodeArchiveNeedsBase, Healing, say, risk})
 }

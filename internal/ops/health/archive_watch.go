@@ -61,7 +61,7 @@ func (w *ArchiveWatch) Report(a Archive, now int64) {
 	if a.Location != s.Location {
 		s.Began = now
 	} else if a.Bytes == 0 { // a restarted archiver has not measured the archive yet
-		a.Bytes, a.Growth = s.Bytes, s.Growth
+		a.Bytes, a.Growth, a.Files, a.FileGrowth = s.Bytes, s.Growth, s.Files, s.FileGrowth
 	}
 	if !s.isInherited(&a, now) {
 		s.Promoted = 0
@@ -139,7 +139,10 @@ func (r *Report) AddArchive(s *ArchiveStatus) {
 	failure := s.describeError()
 	if !s.Late {
 		if s.Failed {
-			r.Add(Problem{Needy, "The archiver has failed", "New writes are not backed up. It reports: " + failure})
+			r.Add(Problem{CodeArchiveFailed, Needy, "The archiver has failed", "New writes are not backed up. It reports: " + failure})
+		} else if s.Newest != 0 && r.Now-s.Newest >= archiveLateMillis { // after a start, the alarm waits for the archiver
+			r.AddWarning(Problem{CodeArchiveBehind, Healing, "The archive is behind",
+				"Its newest restore point is " + Span((r.Now-s.Newest)/1000) + " old."})
 		}
 		return
 	}
@@ -160,5 +163,5 @@ func (r *Report) AddArchive(s *ArchiveStatus) {
 	default:
 		about += "Check the archiver's log."
 	}
-	r.Add(Problem{Needy, "The archive is late", about})
+	r.Add(Problem{CodeArchiveLate, Needy, "The archive is late", about})
 }

@@ -39,6 +39,6 @@ func (r *Report) warnOfSkew(c Clock, relation string, other Clock) {
 	seconds := (max(c.Millis-other.Millis, other.Millis-c.Millis) + 500) / 1000
 	amount := Span(seconds) + " " + relation
 	say := fmt.Sprintf("The clock of router %d is %s that of router %d", c.Router, amount, other.Router)
-	r.Warn(say, "After a restart of all routers, keys can expire early or late by that much. "+
+	r.Warn(CodeClockSkew, say, "After a restart of all routers, keys can expire early or late by that much. "+
 		"Synchronize the clocks, for example with NTP.")
 }

@@ -2,21 +2,26 @@ package health
 
 import (
 	"errors"
-	"fmt"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
 // containerState is a healthy one-container store, which a test changes.
 type containerState struct {
 	Facts
-	container ContainerFacts
-	report    Report
-	archive   *ArchiveStatus
+	container      ContainerFacts
+	limit          Limit
+	saves          Saves
+	warnings       []Problem
+	archive        *ArchiveStatus
+	isArchiveLocal bool
+	backupSeconds  int64
 }
 
 const containerNow, hourMillis = 1_800_000_000_000, 3600_000
@@ -25,15 +30,24 @@ func describeContainer(change func(*containerState)) *Report {
 	s := containerState{
 		Facts:     Facts{Now: containerNow, Servers: []status.ServerStatus{{State: status.InSync, Disk: 370}}},
 		container: ContainerFacts{Dump: &Dump{Name: "dump.rdb"}},
-		report:    Report{Now: containerNow, Bytes: new(int64(950_000)), Backup: new(int64(containerNow))},
+		limit:     Limit{Held: 950_000},
+		warnings:  []Problem{OneDisk},
 	}
+	s.Copies.Converged = true
 	change(&s)
-	r := &s.report
-	r.Verdict = Evaluate(&s.Facts)
-	r.Warnings = append([]Problem{OneDisk}, s.container.DumpWarnings...)
+	r := NewReport(&s.Facts)
+	for _, p := range s.warnings {
+		r.AddWarning(p)
+	}
 	r.AddArchive(s.archive)
-	r.AddContainer(&s.Facts, &s.container)
-	return r
+	r.CheckLimit(s.limit)
+	r.CheckSaves(s.saves)
+	s.container.OffSite = r.CheckOffSite(s.backupSeconds, s.isArchiveLocal)
+	if len(s.Servers) > 0 {
+		s.container.Server = s.Servers[0]
+	}
+	r.AddContainer(&s.container)
+	return &r
 }
 
 func archiveAt(location string, age int64) *ArchiveStatus {
@@ -50,7 +64,7 @@ func TestContainerVerdict(t *testing.T) {
 		change func(*state)
 	}{
 		{Good, "Every write is on disk", func(*state) {}},
-		{Good, "Every write is on disk", func(s *state) { s.report.Limit, s.container.Evicts = 950_000, true }},
+		{Good, "Every write is on disk", func(s *state) { s.limit.Bytes, s.limit.Evicts = 950_000, true }},
 		{Good, "Writes are synced after their reply", func(s *state) { s.container.Durability = wire.DurabilityNone }},
 		{Healing, "The store is starting", func(s *state) { s.Starting, s.Fault = true, errors.New("loading") }},
 		{Healing, "The store is starting", func(s *state) { s.Awaited, s.Ready.Unreadable = 1, kv.Partitions }},
@@ -65,22 +79,22 @@ func TestContainerVerdict(t *testing.T) {
 		{Failing, "The disk is full", func(s *state) { s.Servers[0].Room = wire.CapacityLow }},
 		{Failing, "The disk is full", func(s *state) { s.Ready.Unwritable = kv.Partitions }},
 		{Failing, "The memory for keys is full", func(s *state) { s.Servers[0].Memory, s.Ready.Unwritable = 1000, 1 }},
-		{Needy, "The data is close to maxmemory", func(s *state) { s.report.Limit = 1_000_000 }},
+		{Needy, "The data is close to maxmemory", func(s *state) { s.limit.Bytes = 1_000_000 }},
 		{Failing, "The data has reached maxmemory", func(s *state) {
-			s.report.Limit, s.container.LimitRefuses = 1, true
+			s.limit.Bytes, s.limit.Refuses = 1, true
 		}},
-		{Needy, "The last dump has failed", func(s *state) { s.container.Dump.Failed = true }},
-		{Needy, "The last rewrite has failed", func(s *state) { s.container.RewriteFailed = true }},
-		{Needy, "Overdue", func(s *state) { s.container.DumpWarnings = []Problem{{Needy, "Overdue", ""}} }},
+		{Needy, "The last dump has failed", func(s *state) { s.saves.DumpFailed = true }},
+		{Needy, "The last rewrite has failed", func(s *state) { s.saves.RewriteFailed = true }},
+		{Needy, "Overdue", func(s *state) { s.warnings = []Problem{{CodeDumpOverdue, Needy, "Overdue", ""}} }},
 		{Needy, "The archive is late", func(s *state) { s.archive = archiveAt("s3://b", hourMillis) }},
 		{Healing, "The archive is behind", func(s *state) {
 			s.archive = archiveAt("s3://b", hourMillis)
 			s.archive.Late = false
 		}},
-		{Needy, "The off-site backup is late", func(s *state) { s.container.OffSiteBackup = 1 }},
+		{Needy, "The off-site backup is late", func(s *state) { s.backupSeconds = 1 }},
 	} {
 		got := describeContainer(c.change).Container
-		text := fmt.Sprint(got.About, got.Problems)
+		text := got.Say + got.About
 		isAlone := len(got.Problems) <= 1 && len(got.Warnings) == 0
 		if got.Level != c.level || got.Say != c.say || !isAlone || clusterTerms.MatchString(text) {
 			t.Errorf("got %+v, want only %s: %s", got, c.level, c.say)
@@ -89,8 +103,8 @@ func TestContainerVerdict(t *testing.T) {
 }
 
 func TestContainerKeepsTheVerdictOfPrograms(t *testing.T) {
-	r := describeContainer(func(s *containerState) { s.Copies.Converged, s.container.Dump.Failed = true, true })
-	if r.Level != Good || r.Say != "All replicas are in sync" || len(r.Problems) != 0 || r.Warnings[0] != OneDisk {
+	r := describeContainer(func(s *containerState) { s.saves.DumpFailed = true })
+	if r.Level != Good || r.Say != "All replicas are in sync" || len(r.Problems) != 0 || r.Warnings[0] != OneDisk || !r.Has(CodeDumpFailed) {
 		t.Errorf("%+v", r)
 	}
 }
@@ -119,10 +133,28 @@ func TestOnlyKnownCopiesAreOffSite(t *testing.T) {
 		{"a directory and a backup", archiveAt("/a", 0), false, backup / 1000, OffSite{OffSiteBackup, backup, false}},
 	} {
 		r := describeContainer(func(s *containerState) {
-			s.archive, s.container.LocalArchive, s.container.OffSiteBackup = c.archive, c.local, c.backup
+			s.archive, s.isArchiveLocal, s.backupSeconds = c.archive, c.local, c.backup
 		})
 		if got := r.Container.OffSite; got != c.want {
 			t.Errorf("%s: got %+v, want %+v", c.name, got, c.want)
 		}
+	}
+}
+
+func TestTemporaryDataIsNotCalledSafe(t *testing.T) {
+	for lifetime := hostfs.InMemory; lifetime <= hostfs.PodVolume; lifetime++ {
+		c := describeContainer(func(s *containerState) { s.warnings = DescribeLifetime("/data", lifetime) }).Container
+		if c.Level != Good || strings.Contains(c.Say+c.About, "disk") || !strings.Contains(c.Warnings[0].About, "To keep the data") {
+			t.Errorf("%+v", c)
+		}
+	}
+}
+
+func TestDiskWithoutInodesNeedsNoDeletionOfKeys(t *testing.T) {
+	var inodes Report
+	inodes.CheckInodes(hostfs.Inodes{Total: 2048})
+	c := describeContainer(func(s *containerState) { s.Servers[0].Room, s.warnings = wire.CapacityLow, inodes.Warnings }).Container
+	if c.Say != "The disk is full" || !strings.Contains(c.About, "inodes") || strings.Contains(c.About, "keys") {
+		t.Errorf("%+v", c)
 	}
 }

@@ -44,7 +44,11 @@ func (d *Domains) FindRisks() (risks []Risk) {
 		}
 		say := fmt.Sprintf("Losing %s would lose %d %% of the keys", each, percent(partitions))
 		about := fmt.Sprintf("It has all their replicas, on %s. %s", nameServers(each.servers), d.suggestRemedy(each))
-		risks = append(risks, Risk{Problem: Problem{Needy, say, about}, OnlyHost: oneHost && each.kind == status.Host})
+		isHost := each.kind == status.Host
+		if isHost && each.servers == d.Topology.Servers {
+			say, about = "All servers run on one machine", "Losing it would lose all keys. "+d.suggestRemedy(each)
+		}
+		risks = append(risks, Risk{Problem: Problem{CodeRiskyPlacement, Needy, say, about}, OnlyHost: oneHost && isHost})
 	}
 	shared, routers := d.findSharedByRouters()
 	if routers == 0 || oneHost && shared.kind == status.Host {
@@ -54,13 +58,13 @@ func (d *Domains) FindRisks() (risks []Risk) {
 	if shared.servers != 0 {
 		about += " It also has " + nameServers(shared.servers) + "."
 	}
-	return append(risks, Risk{Problem: Problem{Needy, fmt.Sprintf("Losing %s would stop the store", shared), about}, StopsStore: true})
+	return append(risks, Risk{Problem: Problem{CodeRiskyPlacement, Needy, fmt.Sprintf("Losing %s would stop the store", shared), about}, StopsStore: true})
 }
 
 // AddRisks adds a warning for each risk.
 func (r *Report) AddRisks(risks []Risk) {
 	for _, risk := range risks {
-		r.Warnings = append(r.Warnings, risk.Problem)
+		r.AddWarning(risk.Problem)
 	}
 }
 
@@ -190,7 +194,7 @@ func (f *Facts) addDownZones(a *Verdict, down uint64) {
 		routers := f.Domains.selectRouters(func(router placement.Location) bool { return f.Domains.findZone(router) == zone.name })
 		severalAreDown := bits.OnesCount64(zone.servers) > 1 || f.RoutersAway != 0
 		if zone.servers&^down == 0 && routers == 0 && severalAreDown {
-			a.Add(Problem{Needy, "Zone " + zone.name + " is down", "It has " + nameServers(zone.servers) + ". No process in it responds."})
+			a.Add(Problem{CodeZoneDown, Needy, "Zone " + zone.name + " is down", "It has " + nameServers(zone.servers) + ". No process in it responds."})
 		}
 	}
 }

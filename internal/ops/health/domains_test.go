@@ -42,13 +42,13 @@ func TestRiskyDomains(t *testing.T) {
 		{"x/a x/b x/c x/a", "x/d", "Losing host a would lose 25 % of the keys"},
 		{"x/a x/b y/c y/d", "/e", "Losing zone x would lose 25 % of the keys; Losing zone y would lose 25 % of the keys"},
 		{"x/a x/a y/b z/c", "/e", "Losing zone x would lose 25 % of the keys"},
-		{"/a /a /a", "/a /a /a", "Losing host a would lose 100 % of the keys (no alert)"},
-		{"/a /a /a", "/b", "Losing host a would lose 100 % of the keys"},
+		{"/a /a /a", "/a /a /a", "All servers run on one machine (no alert)"},
+		{"/a /a /a", "/b", "All servers run on one machine"},
 		{"x/a y/b z/c", "x/a y/b x/d", "Losing zone x would stop the store"},
 		{"x/a y/b z/c", "/a /b x/d", "Losing zone x would stop the store"},
 		{"/a /b /c", "x/a x/b y/c", "Losing zone x would stop the store"},
 		{"x/a x/b x/c", "x/a x/b x/b", "Losing host b would stop the store"},
-		{"x/a y/a z/a", "x/a x/a y/a", "Losing host a would lose 100 % of the keys (no alert); Losing zone x would stop the store"},
+		{"x/a y/a z/a", "x/a x/a y/a", "All servers run on one machine (no alert); Losing zone x would stop the store"},
 	} {
 		var got []string
 		for _, risk := range newDomains(c.servers, c.routers).FindRisks() {

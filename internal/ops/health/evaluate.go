@@ -74,7 +74,7 @@ func Evaluate(f *Facts) Verdict {
 		a.Add(connecting) // commands wait, and do not fail
 	case a.Unready != nil:
 		say, about, _ := strings.Cut(a.Unready.Error(), ": ")
-		a.Add(Problem{Failing, capitalize(say), sentence(about)})
+		a.Add(Problem{classifyReadiness(&f.Ready), Failing, capitalize(say), sentence(about)})
 	}
 	f.addComponentProblems(&a)
 	if f.CutOff != 0 && a.Unhealthy == nil {
@@ -83,15 +83,25 @@ func Evaluate(f *Facts) Verdict {
 	switch {
 	case len(a.Problems) > 0:
 	case !f.Copies.Converged && f.ReadOnly:
-		a.Add(Problem{Healing, "Verifying replicas", "Reads do not wait for that."})
+		a.Add(Problem{CodeVerifying, Healing, "Verifying replicas", "Reads do not wait for that."})
 	case !f.Copies.Converged:
-		a.Add(Problem{Healing, "Verifying replicas", "Every key can be read and written."})
+		a.Add(Problem{CodeVerifying, Healing, "Verifying replicas", "Every key can be read and written."})
 	case f.Resizing.Stopped:
 		a.Level, a.Say, a.About = Good, "All replicas are in sync", "Rebalancing was stopped. Run \"dsctl resize N\" to resume or revert it."
 	default:
 		a.Level, a.Say, a.About = Good, "All replicas are in sync", "Last verified "+Span((f.Now-f.Copies.ProvedAt)/1000)+" ago."
 	}
 	return a
+}
+
+// NewReport returns a report with the verdict for the given facts.
+func NewReport(f *Facts) Report {
+	r := Report{Verdict: Evaluate(f), Now: f.Now}
+	if r.Unhealthy == nil && len(f.Servers) == 0 {
+		r.AddWarning(Problem{CodeRouterSlow, Failing, "The router does not respond in time",
+			"The state of the servers is unknown. Check the router's load, its disk and its log."})
+	}
+	return r
 }
 
 // findRouterError returns why the router can't operate, or nil if it can.
@@ -103,9 +113,9 @@ const startingHeadline = "The store is starting"
 func (f *Facts) describeRouterError() Problem {
 	about := sentence(f.findRouterError().Error())
 	if f.Starting {
-		return Problem{Healing, startingHeadline, about}
+		return Problem{CodeStarting, Healing, startingHeadline, about}
 	}
-	return Problem{Failing, "Clients get errors", about}
+	return Problem{CodeRouterFailed, Failing, "Clients get errors", about}
 }
 
 // fencingError returns why the router is fenced or still adopting servers, or nil if it serves clients.
@@ -133,6 +143,17 @@ func geometryFlags(g placement.Geometry) string {
 	return fmt.Sprintf("--number-of-servers %d --duplication %d --databases %d", g.Servers, g.Duplication, g.Databases)
 }
 
+// classifyReadiness returns the code for a result of readinessError.
+func classifyReadiness(r *coord.Readiness) Code {
+	switch {
+	case r.Unreadable > 0:
+		return CodeReadsFail
+	case r.Stalled > 0 || r.JournalHangs:
+		return CodeCommandsWait
+	}
+	return CodeWritesFail
+}
+
 // readinessError describes the keys that can't be read or written. It returns nil if there are none.
 func readinessError(r *coord.Readiness, cutOff uint64) error {
 	switch {
@@ -153,7 +174,8 @@ func readinessError(r *coord.Readiness, cutOff uint64) error {
 	case r.Missing != 0 && r.Missing&^cutOff == 0:
 		return fmt.Errorf("reads of %d %% of the keys fail: the leader is cut off from their servers", percent(r.Unreadable))
 	}
-	return fmt.Errorf("reads of %d %% of the keys fail: start servers %s, or wait until the other replicas have caught up", percent(r.Unreadable), formatSet(r.Missing&^cutOff))
+	// A replica that is behind can't catch up meanwhile, because no connected one is clean.
+	return fmt.Errorf("reads of %d %% of the keys fail: start servers %s", percent(r.Unreadable), formatSet(r.Missing&^cutOff))
 }
 
 // percent converts a number of partitions to a percentage of all keys, rounded up.

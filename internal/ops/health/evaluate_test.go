@@ -39,7 +39,7 @@ func TestEvaluate(t *testing.T) {
 			f.Servers[0].Disk, f.Servers[2].Room = 950, wire.CapacityLow
 		},
 		"needy: Server 0 is slow. Commands do not wait for it.": func(f *Facts) { f.Servers[0].Slow, f.Servers[0].State = true, status.Behind },
-		"failing: Reads of 34 % of the keys fail. Start servers 0, 1, or wait": func(f *Facts) {
+		"failing: Reads of 34 % of the keys fail. Start servers 0, 1.": func(f *Facts) {
 			f.Ready = coord.Readiness{Unreadable: 341, Missing: 3}
 		},
 		"failing: Commands on 50 % of the keys wait. Servers 1 do not respond": func(f *Facts) {

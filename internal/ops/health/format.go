@@ -18,7 +18,7 @@ type Format struct {
 func (r *Report) AddFormat(f status.Format) {
 	r.Format = &Format{Level: int(f.Level), Newest: int(kv.NewestLevel), Release: f.Level.Traits().Release}
 	if f.EditsLargeStrings {
-		r.Warn("Large strings are rewritten for each edit", "At this format level, SETBIT, BITFIELD, SETRANGE and APPEND write the whole string. "+
+		r.Warn(CodeFormatOld, "Large strings are rewritten for each edit", "At this format level, SETBIT, BITFIELD, SETRANGE and APPEND write the whole string. "+
 			"After \"dsctl upgrade-format\" they write only what they change, but the store can no longer be downgraded.")
 	}
 }

@@ -31,7 +31,7 @@ func (r *Report) CheckRedelivery() {
 		release := strings.TrimSuffix(router.Version, "-dev")
 		if r.Jobs != nil && slices.Contains(releasesWithoutRedelivery, release) {
 			r.Add(Problem{
-				Needy, fmt.Sprintf("Router %d cannot redeliver jobs", router.Number),
+				CodeRoutersDiffer, Needy, fmt.Sprintf("Router %d cannot redeliver jobs", router.Number),
 				"It runs release " + release + ". While it is the leader, a crash can lose popped jobs. Upgrade it.",
 			})
 		}

@@ -5,7 +5,7 @@ import "github.com/distributedstorage/ds/internal/coord/status"
 // AddLoss adds a problem if the operator has yet to acknowledge a loss of data.
 func (r *Report) AddLoss(l status.Loss) {
 	if l.Count > 0 {
-		r.Add(Problem{Failing, "Data was lost", DescribeLoss(l, r.Now) + " " + LossAdvice})
+		r.Add(Problem{CodeDataLost, Failing, "Data was lost", DescribeLoss(l, r.Now) + " " + LossAdvice})
 	}
 }
 

@@ -20,6 +20,7 @@ func (a *Verdict) addCause(p Problem) {
 func (f *Facts) describeCutOffServers() Problem {
 	servers := byNumber(f.CutOff, "server ", "servers ") + formatSet(f.CutOff)
 	p := Problem{
+		Code:  CodeServersCutOff,
 		Level: Needy,
 		Say:   fmt.Sprintf("Router %d is cut off from %s", f.Leader, servers),
 		About: byNumber(f.CutOff, "The server runs, and reaches", "The servers run, and reach") +
@@ -35,6 +36,7 @@ func (f *Facts) describeCutOffServers() Problem {
 // AddCutLink adds the problem of a router that reaches the third router, but not the leader.
 func (a *Verdict) AddCutLink(leader, router int) {
 	a.addCause(Problem{
+		Code:  CodeLinkCut,
 		Level: Needy,
 		Say:   fmt.Sprintf("Routers %d and %d cannot reach each other", min(leader, router), max(leader, router)),
 		About: fmt.Sprintf("Router %d runs, but cannot follow the leader. Check the network between the two.", router),
@@ -51,7 +53,7 @@ func (a *Verdict) AddLossyLinks(lossy [3]bool) {
 			links |= 1 << n
 		}
 	}
-	p := Problem{Level: Needy}
+	p := Problem{Code: CodeLinkLossy, Level: Needy}
 	switch rest := routers &^ links; bits.OnesCount64(links) {
 	case 0:
 		return

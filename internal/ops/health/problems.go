@@ -11,34 +11,40 @@ import (
 
 // Problem is one thing that is wrong with a store, or that the store is recovering from.
 type Problem struct {
+	Code  Code   `json:"code,omitempty"` // empty up to release 0.6.1
 	Level Level  `json:"level"`
 	Say   string `json:"say"`   // a headline without a final period: "Server 1 is slow"
 	About string `json:"about"` // whole sentences: the consequence and the remedy
 }
 
-// severity orders the levels. An unknown level, from a later release, sorts last.
-func (l Level) severity() int { return slices.Index([]Level{Good, Healing, Needy, Failing}, l) }
+// Severity orders the levels, from 0 for Good. An unknown level, from a later release, sorts last.
+func (l Level) Severity() int { return slices.Index([]Level{Good, Healing, Needy, Failing}, l) }
 
 // Add inserts problems into the list, each behind those that are at least as severe, and makes the most
 // severe one the verdict. A problem that is already listed is skipped. Add does not affect the probes.
 func (a *Verdict) Add(problems ...Problem) {
 	for _, p := range problems {
-		if len(a.Problems) == 0 && a.Level.severity() > Good.severity() {
-			a.Problems = []Problem{{a.Level, a.Say, a.About}} // a verdict that was set directly
+		if len(a.Problems) == 0 && a.Level.Severity() > Good.Severity() {
+			a.Problems = []Problem{{"", a.Level, a.Say, a.About}} // a verdict that was set directly
 		}
-		if slices.Contains(a.Problems, p) {
-			continue
-		}
-		at := 0
-		for at < len(a.Problems) && a.Problems[at].Level.severity() >= p.Level.severity() {
-			at++
-		}
-		a.Problems = slices.Insert(a.Problems, at, p)
+		a.Problems = insertProblem(a.Problems, p)
 		a.Level, a.Say, a.About = a.Problems[0].Level, a.Problems[0].Say, a.Problems[0].About
 	}
 }
 
-var connecting = Problem{Healing, "Servers are connecting", "The router has just started or become the leader."}
+// insertProblem inserts p behind the problems that are at least as severe, unless the list has it.
+func insertProblem(list []Problem, p Problem) []Problem {
+	if slices.Contains(list, p) {
+		return list
+	}
+	at := 0
+	for at < len(list) && list[at].Level.Severity() >= p.Level.Severity() {
+		at++
+	}
+	return slices.Insert(list, at, p)
+}
+
+var connecting = Problem{CodeServersConnecting, Healing, "Servers are connecting", "The router has just started or become the leader."}
 
 // nearlyFullPermille is the disk or memory usage, in thousandths, at which a server counts as nearly full.
 const nearlyFullPermille = 900
@@ -90,9 +96,9 @@ func (f *Facts) groupServers() serverSets {
 // addComponentProblems lists the problems of servers, routers and resizing.
 func (f *Facts) addComponentProblems(a *Verdict) {
 	sets := f.groupServers()
-	add := func(applies bool, level Level, say, about string) {
+	add := func(applies bool, code Code, level Level, say, about string) {
 		if applies {
-			a.Add(Problem{level, say, about})
+			a.Add(Problem{code, level, say, about})
 		}
 	}
 	backlog := f.describeBacklog()
@@ -105,32 +111,33 @@ func (f *Facts) addComponentProblems(a *Verdict) {
 		backlog, quorum = service+". "+backlog, service+", unless another router fails."
 	}
 	moves := f.Resizing.Left > 0 && !f.Resizing.Stopped
-	f.addDamage(a, "Pages were lost with all their replicas")
+	add(f.Pages.Damaged > 0, CodeCollectionDamaged, Failing, countWithVerb(f.Pages.Damaged, "collection", "is", "are")+" damaged",
+		"Pages were lost with all their replicas"+damageAdvice)
 	mismatch := &f.Standing.Mismatch
-	add(mismatch.Servers&sets.down != 0 && !f.Standing.Collecting, Needy, headline("Server", mismatch.Servers&sets.down, "rejected"),
+	add(mismatch.Servers&sets.down != 0 && !f.Standing.Collecting, CodeServerRejected, Needy, headline("Server", mismatch.Servers&sets.down, "rejected"),
 		"The data directory belongs to a store that was created with "+geometryFlags(mismatch.Geometry)+". Mount the correct one. "+
 			"If the router's data directory was lost, start the router with these values and --adopt.")
-	add(sets.down != 0, Needy, headline("Server", sets.down, "down"),
+	add(sets.down != 0, CodeServerDown, Needy, headline("Server", sets.down, "down"),
 		backlog+byNumber(sets.down, " Start it: it has been down for ", " Start them: the first went down ")+Span((f.Now-sets.downSince)/1000)+byNumber(sets.down, ".", " ago.")+
 			f.suggestRemoval(sets.longDown))
 	f.addDownZones(a, sets.down)
-	add(f.RoutersAway != 0, Needy, headline("Router", f.RoutersAway, "down"),
+	add(f.RoutersAway != 0, CodeRouterDown, Needy, headline("Router", f.RoutersAway, "down"),
 		quorum+byNumber(f.RoutersAway, " Start it, or check its log for why it has not joined the group.",
 			" Start them, or check their logs for why they have not joined the group."))
-	add(sets.full != 0, Needy, headline("Server", sets.full, "nearly full"),
+	add(sets.full != 0, CodeServerFull, Needy, headline("Server", sets.full, "nearly full"),
 		"Delete keys, or add disk space, memory or a server. Once "+byNumber(sets.full, "it", "a server")+" is full, writes that need more space on it fail.")
-	add(sets.slow != 0, Needy, headline("Server", sets.slow, "slow"),
+	add(sets.slow != 0, CodeServerSlow, Needy, headline("Server", sets.slow, "slow"),
 		byNumber(sets.slow, "Commands do not wait for it. Check its disk and its log.", "Commands do not wait for them. Check their disks and their logs."))
-	add(moves && f.Resizing.Waits != "", Needy, "Rebalancing is blocked", sentence(f.Resizing.Waits))
-	add(moves && f.Resizing.Waits == "", Healing, "Rebalancing is in progress",
+	add(moves && f.Resizing.Waits != "", CodeRebalancingBlocked, Needy, "Rebalancing is blocked", sentence(f.Resizing.Waits))
+	add(moves && f.Resizing.Waits == "", CodeRebalancing, Healing, "Rebalancing is in progress",
 		countWithVerb(int64(f.Resizing.Left), "partition replica", "remains", "remain")+" to be moved. \"dsctl resize\" estimates the time left.")
 	if sets.connecting != 0 {
 		a.Add(connecting)
 	}
-	add(sets.behind != 0, Healing, headline("Server", sets.behind, "catching up"), f.describeCatchUp())
-	add(f.RoutersBehind != 0, Healing, headline("Router", f.RoutersBehind, "catching up"),
+	add(sets.behind != 0, CodeServerBehind, Healing, headline("Server", sets.behind, "catching up"), f.describeCatchUp())
+	add(f.RoutersBehind != 0, CodeRouterBehind, Healing, headline("Router", f.RoutersBehind, "catching up"),
 		"Do not stop the other routers until "+byNumber(f.RoutersBehind, "it has", "they have")+" caught up.")
-	add(f.Pages.Inspecting && sets.down == 0, Healing, "Checking large collections", "Records may have been lost, so the router looks for damaged collections.")
+	add(f.Pages.Inspecting && sets.down == 0, CodeInspecting, Healing, "Checking large collections", "Records may have been lost, so the router looks for damaged collections.")
 }
 
 // suggestRemoval returns a sentence that says how the keys of lost servers get all their replicas back, with a leading
@@ -148,14 +155,9 @@ func (f *Facts) suggestRemoval(longDown uint64) string {
 	return condition + "restore the missing replicas with \"dsctl resize --without " + strings.ReplaceAll(formatSet(lost), " ", "") + "\"."
 }
 
-// addDamage reports damaged collections, if there are any.
-func (f *Facts) addDamage(a *Verdict, cause string) {
-	if f.Pages.Damaged > 0 {
-		a.Add(Problem{Failing, countWithVerb(f.Pages.Damaged, "collection", "is", "are") + " damaged",
-			cause + ", and the commands that need them fail. List the keys with \"dsctl damaged\", " +
-				"and restore, salvage or delete them."})
-	}
-}
+// damageAdvice continues the sentence with the cause of damaged collections.
+const damageAdvice = ", and the commands that need them fail. List the keys with \"dsctl damaged\", " +
+	"and restore, salvage or delete them."
 
 // describeBacklog says what the servers lack. A partition that is flagged for full resync has no hints, so
 // its keys are not counted.

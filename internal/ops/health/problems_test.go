@@ -45,14 +45,14 @@ func TestAddKeepsTheMostSevereVerdict(t *testing.T) {
 	if a.Level != Good || len(a.Problems) != 0 {
 		t.Fatalf("a healthy store: %+v", a)
 	}
-	a.Add(Problem{Healing, "a", ""}, Problem{Needy, "b", "remedy"}, Problem{Needy, "c", ""}, Problem{Needy, "c", ""})
+	a.Add(Problem{"", Healing, "a", ""}, Problem{"", Needy, "b", "remedy"}, Problem{"", Needy, "c", ""}, Problem{"", Needy, "c", ""})
 	if got := headlines(&a); !slices.Equal(got, []string{"b", "c", "a"}) || a.Level != Needy || a.About != "remedy" {
 		t.Errorf("%+v", a)
 	}
 
 	// A leader of release 0.2.0 sends a verdict without a list.
 	a = Verdict{Level: Failing, Say: "old"}
-	a.Add(Problem{Needy, "new", ""})
+	a.Add(Problem{"", Needy, "new", ""})
 	if got := headlines(&a); !slices.Equal(got, []string{"old", "new"}) || a.Level != Failing {
 		t.Errorf("%+v", a)
 	}

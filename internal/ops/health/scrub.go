@@ -25,7 +25,7 @@ func (r *Report) AddScrub(s *status.Scrub) {
 		Values: int64(s.Last.Values), Repaired: int64(s.Last.Repaired), Unrepaired: int64(s.Last.Unrepaired),
 	}
 	if s.Unrepaired() > 0 {
-		r.Add(Problem{Level: Needy, Say: "The scrub could not repair corrupt values", About: "The servers' logs name the keys. " +
+		r.Add(Problem{CodeValuesCorrupt, Needy, "The scrub could not repair corrupt values", "The servers' logs name the keys. " +
 			"Start any servers that are down; otherwise overwrite or delete these keys. Then run dsctl scrub."})
 	}
 }

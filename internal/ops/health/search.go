@@ -122,7 +122,9 @@ func (r *Report) AddSearch(s *Search) {
 	r.Search = s
 	if s != nil {
 		r.Add(s.problems...)
-		r.Warnings = append(r.Warnings, s.warnings...)
+		for _, p := range s.warnings {
+			r.AddWarning(p)
+		}
 	}
 }
 
@@ -137,13 +139,17 @@ func (s *Search) DescribeFailure() string {
 // AddFollowerSearch adds a follower's result of DescribeFailure, unless the leader has the same problem.
 func (r *Report) AddFollowerSearch(router int, failure string) {
 	if failure != "" && failure != r.Search.DescribeFailure() {
-		r.Add(Problem{Needy, fmt.Sprintf("Router %d could not answer searches", router),
+		r.Add(Problem{CodeSearchFails, Needy, fmt.Sprintf("Router %d could not answer searches", router),
 			"Clients are affected once it leads. It reports: " + printable(failure) + ". Read its log, and check its memory."})
 	}
 }
 
 func (s *Search) addProblem(level Level, say, about string) {
-	s.problems = append(s.problems, Problem{level, say, about})
+	code := CodeSearchFails
+	if level == Healing {
+		code = CodeSearchWaits
+	}
+	s.problems = append(s.problems, Problem{code, level, say, about})
 }
 
 func (s *Search) addIndexerProblems(f *SearchFacts) {
@@ -167,7 +173,7 @@ func (s *Search) addIndexProblems(f *SearchFacts) {
 		s.addProblem(Failing, say, "Searches in such an index fail, and writes continue. "+moreMemory)
 	} else if f.Room > 0 && s.Bytes >= f.Room/1000*nearlyFullPermille {
 		about := "Once it is full, the searches in the largest index fail. " + moreMemory
-		s.warnings = append(s.warnings, Problem{Needy, "The memory for search is nearly full", about})
+		s.warnings = append(s.warnings, Problem{CodeSearchMemoryLow, Needy, "The memory for search is nearly full", about})
 	}
 	if say := f.describeIndexes(IndexInvalid, "unusable"); say != "" {
 		s.addProblem(Failing, say, "This release can't read the definition: FT.INFO says why. Drop the index, and create it again.")
@@ -177,7 +183,7 @@ func (s *Search) addIndexProblems(f *SearchFacts) {
 	}
 	if s.Failures > 0 {
 		about := "Searches do not find them. FT.INFO names the latest key and the cause: correct or delete that document."
-		s.warnings = append(s.warnings, Problem{Needy, Count(s.Failures, "document") + " could not be indexed", about})
+		s.warnings = append(s.warnings, Problem{CodeNotIndexed, Needy, Count(s.Failures, "document") + " could not be indexed", about})
 	}
 }
 

@@ -125,18 +125,18 @@ func (f *standbyFacts) describeStandby(s *Standby) (StandbyState, *Problem) {
 	hasNewest := f.PointAt >= f.archive.Newest
 	switch failure := f.findFailure(); {
 	case failure != "":
-		return StandbyStuck, &Problem{level, "The standby is not advancing", data + failure}
+		return StandbyStuck, &Problem{CodeStandbyStuck, level, "The standby is not advancing", data + failure}
 	case s.Loading && f.archive.Following && f.archive.Newest == 0:
-		return StandbyLoading, &Problem{level, "The standby is waiting for a restore point",
+		return StandbyLoading, &Problem{CodeStandbyLoading, level, "The standby is waiting for a restore point",
 			"The archive has none yet, so reads get LOADING. Check that the primary archives to the same location."}
 	case s.Loading:
-		return StandbyLoading, &Problem{level, "The standby is loading the archive",
+		return StandbyLoading, &Problem{CodeStandbyLoading, level, "The standby is loading the archive",
 			data + "It has been loading for " + Span((f.now-f.ChangedAt)/1000) + "."}
 	case f.archive.Released && hasNewest:
-		return StandbyReleased, &Problem{level, "No site accepts writes",
+		return StandbyReleased, &Problem{CodeNoPrimary, level, "No site accepts writes",
 			"The primary was demoted, and this standby has all its writes. Run \"dsctl standby promote\"."}
 	case s.Late:
-		return StandbyBehind, &Problem{level, "The standby is behind", data + f.explainLag()}
+		return StandbyBehind, &Problem{CodeStandbyBehind, level, "The standby is behind", data + f.explainLag()}
 	}
 	return StandbyFollowing, nil
 }
@@ -174,7 +174,7 @@ func (f *standbyFacts) describeDemotion() (StandbyState, *Problem) {
 			"To make this store the standby, run \"dsctl standby start\", which says whether that would lose writes."
 	}
 	about := "This store refuses writes. " + next + " " + failure
-	return state, &Problem{Needy, say, strings.TrimSpace(about)}
+	return state, &Problem{CodeDemoted, Needy, say, strings.TrimSpace(about)}
 }
 
 // GetRole returns the store's role. s is nil for a primary.
@@ -210,7 +210,7 @@ func (r *Report) AddStandby(s *Standby) {
 		r.Add(*s.Problem)
 	}
 	if s.ClockLead != 0 {
-		r.Warn("The primary's clock is "+Span(s.ClockLead/1000)+" ahead", "The lag may be that much higher than shown, and "+
+		r.Warn(CodeClockSkew, "The primary's clock is "+Span(s.ClockLead/1000)+" ahead", "The lag may be that much higher than shown, and "+
 			"after a promotion keys can expire that much later. Synchronize the clocks of both sites, for example with NTP.")
 	}
 	r.announceStandby(s)

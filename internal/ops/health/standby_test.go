@@ -203,8 +203,7 @@ func TestContainerThatIsAStandby(t *testing.T) {
 	s := newSite(status.AtPoint, archiveEpoch)
 	describe := func() Verdict {
 		r := s.report()
-		r.Backup = new(int64(0))
-		r.AddContainer(nil, &ContainerFacts{OffSiteBackup: 1})
+		r.AddContainer(&ContainerFacts{OffSite: r.CheckOffSite(1, false)})
 		return r.Container.Verdict
 	}
 	require.Equal(t, describe().Say, "This standby follows the primary")

@@ -80,7 +80,7 @@ func compareSettings(states [raftcore.Members]*raftnode.State) (problems []healt
 	for _, n := range open {
 		if protected {
 			problems = append(problems, health.Problem{
-				Level: health.Needy, Say: fmt.Sprintf("Router %d has no password", n),
+				Code: health.CodeRoutersDiffer, Level: health.Needy, Say: fmt.Sprintf("Router %d has no password", n),
 				About: "While it is the leader, it accepts any client, and the routers with a password serve no " +
 					"clients. Give all three the same --requirepass and --users-file.",
 			})
@@ -89,7 +89,7 @@ func compareSettings(states [raftcore.Members]*raftnode.State) (problems []healt
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		if text, differ := describeValues(states, name); differ {
 			problems = append(problems, health.Problem{
-				Level: health.Needy, Say: "The routers differ in --" + name,
+				Code: health.CodeRoutersDiffer, Level: health.Needy, Say: "The routers differ in --" + name,
 				About: "The leader's value applies, so a failover changes it: " + text + ". Give all three the same value.",
 			})
 		}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"io/fs"
 	"os"
-	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -87,17 +85,5 @@ func (hostFileSystem) isExternal(path string) bool {
 	if _, err := os.Readlink(path); err == nil {
 		return true
 	}
-	path, _ = filepath.Abs(path)
-	path, err := filepath.EvalSymlinks(path)
-	if err != nil {
-		return false
-	}
-	mounts, _ := os.ReadFile("/proc/self/mountinfo")
-	for line := range strings.Lines(string(mounts)) {
-		fields := strings.Fields(line)
-		if len(fields) > 4 && strings.ReplaceAll(fields[4], `\040`, " ") == path {
-			return true
-		}
-	}
-	return false
+	return hostfs.FindMount(path).Point == hostfs.ResolvePath(path)
 }

@@ -250,6 +250,6 @@ func (k *Keeper) AddProblems(rep *health.Report) {
 	case k.mu.failure != nil:
 		cause = "The last attempt has failed: see the log."
 	}
-	rep.Warn("The dump is overdue", "The store has every write, but a copy of "+k.settings.Redis.Dump+" lacks "+
-		health.Count(k.countUnsavedLocked(), "change")+". "+cause)
+	rep.Warn(health.CodeDumpOverdue, "The dump is overdue", "The store has every write, but a copy of "+
+		k.settings.Redis.Dump+" lacks "+health.Count(k.countUnsavedLocked(), "change")+". "+cause)
 }

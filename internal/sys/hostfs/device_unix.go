@@ -41,3 +41,6 @@ func AllocatedBytes(info fs.FileInfo) int64 {
 	}
 	return status.Blocks * 512
 }
+
+// IsWritable reports whether this user may create files in a directory.
+func IsWritable(dir string) bool { return unix.Access(dir, unix.W_OK|unix.X_OK) == nil }

@@ -3,5 +3,5 @@
 //
 // Those may interrupt system calls, lack locks, report no size, or not support syncing a directory. This
 // package retries interrupted calls, and returns errors that name the cause. It also reads how much of a
-// container's memory is left for files and processes.
+// container's memory is left for files and processes, and whether a mount outlasts the container.
 package hostfs

@@ -84,7 +84,7 @@ func IsFull(err error) bool {
 // one.
 var errNoSize = errors.New("the file system does not report its size")
 
-// GetDiskUsage implements vfs.FS. A tmpfs is no larger than MemoryForFiles.
+// GetDiskUsage implements vfs.FS. A tmpfs is no larger than MemoryForFiles, and a disk without inodes is full.
 func (s fileSystem) GetDiskUsage(path string) (u vfs.DiskUsage, err error) {
 	err = retryEINTR(func() (err error) {
 		u, err = s.FS.GetDiskUsage(path)
@@ -96,6 +96,9 @@ func (s fileSystem) GetDiskUsage(path string) (u vfs.DiskUsage, err error) {
 	share := uint64(MemoryForFiles(path))
 	if err == nil && share > 0 && share < u.TotalBytes {
 		u = limitUsage(u, share, readChargedBytes())
+	}
+	if err == nil && CountInodes(path).IsExhausted() {
+		u.AvailBytes, u.UsedBytes = 0, u.TotalBytes
 	}
 	return u, err
 }

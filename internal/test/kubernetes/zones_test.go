@@ -34,7 +34,7 @@ func TestOneZone(t *testing.T) {
 		n.run("helm install ds deploy/helm " + values)
 		n.expect("the zones", n.run(listZones), strings.Join(nodes, " "))
 		n.expect("the hosts", n.run(dsctl+`--json servers | jq -r 'map(.host) | join(" ")'`), strings.Join(nodes, " "))
-		if status := n.run(dsctl + "status"); strings.Contains(status, "Losing host") {
+		if status := n.run(dsctl + "status"); strings.Contains(status, "Losing host") || strings.Contains(status, "one machine") {
 			n.Errorf("the store depends on one node:\n%s", status)
 		}
 	})

@@ -71,7 +71,7 @@ func New(fs vfs.FS, dir string, memory int64, share Share, logf func(format stri
 		fs: fs, dir: dir, logf: logf, free: math.MaxInt64, total: math.MaxInt64, tombstoneLimit: half + part, openLimit: half + 2*part,
 		shared: shared, maxCache: values, share: share, cacheRoom: math.MaxInt64, maxKeys: half,
 		memory: gauge{limit: half, slack: half / 32, resource: "key memory", remedy: "delete keys, or raise --memory-limit"},
-		disk:   gauge{resource: "disk space", remedy: "free disk space, or use a larger disk"},
+		disk:   gauge{resource: "disk space", remedy: "free disk space or inodes, or use a larger disk"},
 	}
 }
 

@@ -19,6 +19,7 @@ type sizeMeter struct {
 	last   *header // of the last uploaded segment
 	listed bool    // bytes includes the segments of earlier archivers
 	bytes  int64
+	first  int64 // the oldest segment, as of the listing
 
 	// The growth is measured from a restore point on, so that it leaves out the first base.
 	from  Mark
@@ -37,7 +38,7 @@ func (m *sizeMeter) addUploaded(h *header, bytes int64) {
 // correct applies a listing of the segments that were uploaded when the meter was at before.
 func (m *sizeMeter) correct(before, listing sizeMeter) {
 	uploadedSince := m.bytes - before.bytes
-	m.bytes, m.listed = listing.bytes+uploadedSince, true
+	m.bytes, m.first, m.listed = listing.bytes+uploadedSince, listing.first, true
 	if listing.from.Segment != 0 {
 		m.from, m.grown = listing.from, listing.grown+uploadedSince
 	}
@@ -48,11 +49,24 @@ func (m *sizeMeter) read() (bytes, growth int64) {
 	if !m.listed {
 		return 0, 0
 	}
+	return m.bytes, m.scaleToDay(m.grown)
+}
+
+// readFiles is like read for the number of segments.
+func (m *sizeMeter) readFiles() (files, growth int64) {
+	if !m.listed {
+		return 0, 0
+	}
+	return m.last.Segment - m.first + 1, m.scaleToDay(m.last.Segment - m.from.Segment)
+}
+
+// scaleToDay takes an amount that was added since m.from.
+func (m *sizeMeter) scaleToDay(amount int64) int64 {
 	millis := m.last.At - m.from.At
 	if m.from.Segment == 0 || millis < minGrowthMillis {
-		return m.bytes, 0
+		return 0
 	}
-	return m.bytes, int64(float64(m.grown) * float64(dayMillis) / float64(millis))
+	return int64(float64(amount) * float64(dayMillis) / float64(millis))
 }
 
 // directorySizes has the sizes of full directories, by their first segment. So only an archiver's first
@@ -66,6 +80,7 @@ func (a *Archive) measureSize(ctx context.Context, known directorySizes) (m size
 			delete(known, first)
 		}
 	}
+	m.first = a.first
 	m.bytes, err = a.sumSizes(ctx, a.first, known)
 	if err != nil {
 		return m, err

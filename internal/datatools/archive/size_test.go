@@ -31,6 +31,9 @@ func TestSizeAndGrowth(t *testing.T) {
 		bytes, growth := meter.read()
 		require.Equal(t, bytes, wantBytes+7)
 		require.Equal(t, growth, wantGrowth+7)
+		files, fileGrowth := meter.readFiles()
+		require.Equal(t, files, last-a.first+1)
+		require.Equal(t, fileGrowth, perDay)
 	}
 	expect(total, lastDay)
 	for n := int64(1); n < 1500; n++ {

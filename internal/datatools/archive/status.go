@@ -177,6 +177,7 @@ func (s *status) encode(spoolBytes int64, disk *health.ArchiveDisk) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.report.Bytes, s.report.Growth = s.size.read()
+	s.report.Files, s.report.FileGrowth = s.size.readFiles()
 	s.report.Disk = disk
 	s.report.SpoolBytes, s.report.Error = spoolBytes, cmp.Or(s.errors[:]...)
 	s.report.Flushes = slices.Compact(s.report.Flushes)

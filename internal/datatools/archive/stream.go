@@ -137,11 +137,11 @@ var errSpoolFull = errors.New("the spool is full (--spool-limit), so the archive
 
 // findPause returns why no more of the feed may be read for now, or nil.
 func (s *stream) findPause() error {
-	spooled := s.spool.bytes.Load()
-	switch {
-	case !s.volume.hasRoom(spooled + 2*s.writer.countPending()): // the spool may be on the same disk
-		return errDiskFull
-	case spooled >= s.SpoolBytes:
+	bytes, files := s.spool.bytes.Load(), s.countSpooled()
+	if err := s.volume.checkRoom(bytes+2*s.writer.countPending(), files); err != nil { // the spool may be on the same disk
+		return err
+	}
+	if max(bytes, files*health.MinFileBytes) >= s.SpoolBytes { // so short segments do not take all inodes
 		return errSpoolFull
 	}
 	return nil

@@ -27,6 +27,7 @@ var (
 	errNoRouter  = errors.New("the router can't be asked")
 	errStopped   = errors.New("a client has stopped the archive")
 	errDiskFull  = errors.New("the archive is paused, because its disk is nearly full")
+	errNoInodes  = fmt.Errorf("%w: it has too few inodes left", errDiskFull)
 )
 
 // volume is the file system of an archive in a directory. For a bucket, dir is empty and nothing is checked.
@@ -45,13 +46,23 @@ func measureDisk(dir string) *health.ArchiveDisk {
 	}
 	reserve := int64(min(maxReserveBytes, usage.TotalBytes/reserveDivisor))
 	free := int64(min(usage.AvailBytes, math.MaxInt64))
-	return &health.ArchiveDisk{Room: max(0, free-reserve), Reserve: reserve}
+	disk := &health.ArchiveDisk{Room: max(0, free-reserve), Reserve: reserve}
+	if inodes := hostfs.CountInodes(dir); inodes.Total > 0 {
+		disk.Files = &health.FileRoom{Room: max(0, inodes.Free-inodes.ComputeReserve()), Reserve: inodes.ComputeReserve()}
+	}
+	return disk
 }
 
-// hasRoom reports whether the archive may grow by more than bytes.
-func (v *volume) hasRoom(bytes int64) bool {
-	disk := v.disk.Load()
-	return disk == nil || bytes < disk.Room
+// checkRoom returns nil if the archive may grow by more than so many bytes and files.
+func (v *volume) checkRoom(bytes, files int64) error {
+	switch disk := v.disk.Load(); {
+	case disk == nil:
+	case disk.Files != nil && files >= disk.Files.Room:
+		return errNoInodes
+	case bytes >= disk.Room:
+		return errDiskFull
+	}
+	return nil
 }
 
 // checkMount returns errRemounted if the path leads to another directory than it did. The uploads report a

@@ -53,11 +53,23 @@ func TestLateMount(t *testing.T) {
 //test:large
 func TestFullDiskPausesTheArchive(t *testing.T) {
 	t.Parallel()
+	checkPause(t, func(room int64) *health.ArchiveDisk { return &health.ArchiveDisk{Room: room} })
+}
+
+//test:large
+func TestLackOfInodesPausesTheArchive(t *testing.T) {
+	t.Parallel()
+	checkPause(t, func(room int64) *health.ArchiveDisk {
+		return &health.ArchiveDisk{Room: 1 << 40, Files: &health.FileRoom{Room: room}}
+	})
+}
+
+func checkPause(t *testing.T, describeDisk func(room int64) *health.ArchiveDisk) {
 	s := newSite(t)
 	var room atomic.Int64
 	room.Store(1 << 30)
 	s.cfg.Store = objectstore.NewDirectory(t.TempDir())
-	s.cfg.measureDisk = func(string) *health.ArchiveDisk { return &health.ArchiveDisk{Room: room.Load()} }
+	s.cfg.measureDisk = func(string) *health.ArchiveDisk { return describeDisk(room.Load()) }
 	p := s.start().await("base is complete")
 	room.Store(0)
 	s.awaitReport("the pause", func(r health.Archive) bool { return r.IsDiskLow() && r.Bytes > 0 })

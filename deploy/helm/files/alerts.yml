@@ -141,6 +141,11 @@ groups:
     expr: max by (job) (max_over_time(ds_archive_disk_low[5m])) == 1
     labels: {severity: ticket}
     annotations: {summary: "The archive's disk is running full: run dsctl status"}
+  - alert: WarningNeedsAction
+    expr: max by (job, code) (ds_problem{code=~"maxmemory_.*|inodes_low|epochs_low|archive_too_large"}) > 0
+    for: 5m
+    labels: {severity: ticket}
+    annotations: {summary: "The status has the warning {{ $labels.code }}: run dsctl status"}
   - alert: SearchFailing # each router has an indexer; catching up counts once it has lasted for 30 minutes
     expr: ds_search_state == 3 or (min_over_time(ds_search_state[30m]) == 2 and ds_search_state offset 30m >= 2)
     for: 2m

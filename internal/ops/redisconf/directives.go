@@ -69,11 +69,11 @@ var unneeded = []group{
 	{"the store runs in the foreground, and logs to standard error", `daemonize supervised pidfile logfile syslog-* log-format
 		log-timestamp-format always-show-logo set-proc-title proc-title-template crash-log-enabled crash-memcheck-enabled
 		use-exit-on-panic oom-score-adj* ignore-warnings watchdog-period locale-collate extended-redis-compatibility
-		debug-context enable-debug-assert req-res-logfile`},
+		debug-context enable-debug-assert req-res-logfile logtostderr alsologtostderr`},
 	{"the store tunes its threads and connections itself", `io-threads* events-per-io-thread prefetch-batch-max-size *cpulist
 		tcp-backlog tcp-keepalive max-new-*connections-per-cycle tls-session-* tls-dh-params-file tls-prefer-server-ciphers
 		mptcp lookahead min-*-avoid-copy-reply* rdma-* server-threads server-thread-affinity min-clients-per-thread
-		active-client-balancing`},
+		active-client-balancing proactor_threads`},
 	{"the store has no DEBUG, modules or settings that clients could point at files", `enable-debug-command
 		enable-module-command enable-protected-configs`},
 	{"the store always measures latency, and logs only slow commands", "latency-tracking* commandlog-* slowlog-entry-*"},

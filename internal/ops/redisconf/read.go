@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"golang.org/x/text/encoding/unicode"
@@ -98,7 +99,7 @@ func (r *Reader) addLine(place, line string) error {
 // accepts name=value, the form in which the manual and the error messages give the router's settings.
 func splitArgument(line string) []string {
 	name, value, hasValue := strings.Cut(line, "=")
-	isPlainName := name != "" && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-") == ""
+	isPlainName := name != "" && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789-_") == ""
 	if hasValue && isPlainName {
 		return []string{name, value}
 	}
@@ -134,6 +135,9 @@ func (r *Reader) Add(place string, words ...string) error {
 	return err
 }
 
+// optionalValues has the directives that may have no value. The last two are Dragonfly's.
+var optionalValues = []string{"save", "salvage", "logtostderr", "alsologtostderr"}
+
 // ReadArgs adds the arguments of redis-server: a file, and then directives that begin with two dashes. As in
 // Redis, a directive and its values may be one argument, and a first value may begin with dashes too.
 func (r *Reader) ReadArgs(place string, args []string) error {
@@ -146,7 +150,7 @@ func (r *Reader) ReadArgs(place string, args []string) error {
 	var words []string
 	for _, arg := range args {
 		line, isName := strings.CutPrefix(arg, "--")
-		needsValue := len(words) == 1 && words[0] != "save" && words[0] != "salvage"
+		needsValue := len(words) == 1 && !slices.Contains(optionalValues, words[0])
 		if words != nil && (!isName || needsValue) {
 			words = append(words, arg)
 			continue

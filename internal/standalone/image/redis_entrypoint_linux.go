@@ -8,6 +8,10 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"github.com/distributedstorage/ds/internal/ops/config"
+	"github.com/distributedstorage/ds/internal/standalone/volume"
+	"github.com/distributedstorage/ds/internal/sys/secret"
 )
 
 // imageUser is the user and group of the official Redis image, which owns the volumes that it has used.
@@ -18,6 +22,7 @@ func init() { programs["docker-entrypoint.sh"] = runEntrypoint }
 // runEntrypoint follows the conventions of that image: options or a .conf file are for redis-server, which
 // gets the volume and does not run as root. Any other command runs as it is.
 func runEntrypoint(args []string) error {
+	args = secret.HideAll(args) // claimVolume may take a while
 	if len(args) == 0 || strings.HasPrefix(args[0], "-") || strings.HasSuffix(args[0], ".conf") {
 		args = append([]string{"redis-server"}, args...)
 	}
@@ -37,11 +42,45 @@ func runEntrypoint(args []string) error {
 	return syscall.Exec(path, args, os.Environ())
 }
 
-// claimVolume gives the files of a volume to imageUser, except those that are mounted read-only.
-func claimVolume(dir string) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+// claimVolume gives the data directory to imageUser. A working directory may be that of a project, whose files keep
+// their owner.
+func claimVolume(d directory) error {
+	if err := os.MkdirAll(d.path, 0o755); err != nil {
 		return err
 	}
+	if d.path == findStandardDirectory() {
+		return claimFiles(d.path)
+	}
+	if !isReachable(d.path) {
+		return fs.ErrPermission
+	}
+	names := append(d.redisFiles, secretFile, volume.RecordFile)
+	if d.hasStore {
+		servers, _ := fs.Glob(os.DirFS(d.path), "server-[0-9]*")
+		names = append(append(names, servers...), config.RouterDir, volume.KeptDir)
+	}
+	errs := []error{os.Lchown(d.path, imageUser, -1)}
+	for _, name := range names {
+		if path := filepath.Join(d.path, name); exists(path) {
+			errs = append(errs, claimFiles(path))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// isReachable reports whether imageUser may pass the parents of a path, unlike those of /root/data.
+func isReachable(path string) bool {
+	parent := filepath.Dir(path)
+	if parent == path {
+		return true
+	}
+	info, err := os.Stat(parent)
+	mayPass := err == nil && (info.Mode()&0o001 != 0 || info.Sys().(*syscall.Stat_t).Uid == imageUser)
+	return mayPass && isReachable(parent)
+}
+
+// claimFiles gives a file or a tree to imageUser, except the parts that are mounted read-only.
+func claimFiles(dir string) error {
 	return filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
 		if err == nil && info.Sys().(*syscall.Stat_t).Uid != imageUser {
 			err = os.Lchown(path, imageUser, -1)

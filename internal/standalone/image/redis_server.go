@@ -32,11 +32,14 @@ import (
 // programs has the names under which deploy/Dockerfile.standalone links dsctl.
 var programs = map[string]func(args []string) error{
 	"redis-server": runRedisServer, "valkey-server": runRedisServer, "redis-cli": runRedisCLI, "valkey-cli": runRedisCLI,
-	"ds-healthcheck": checkHealth,
+	"keydb-cli": runRedisCLI, "ds-healthcheck": checkHealth,
 }
 
 // FindProgram returns the program that a link of this name runs, or nil if there is none.
 func FindProgram(name string) func(args []string) error { return programs[name] }
+
+// secretFile is the default of --secret-file, in the data directory.
+const secretFile = "secret"
 
 // opsAddrFile tells the health check where the ops port is. It is writable in a read-only container too.
 const opsAddrFile = "/dev/shm/ds-ops"
@@ -67,7 +70,7 @@ func runRedisCLI(args []string) error {
 		return nil
 	}
 	password := findLocalPassword()
-	return rediscli.Run(secret.Hide(args, "-a", "--pass", "-u"), rediscli.Environment{
+	return rediscli.Run(secret.HideAll(args), rediscli.Environment{
 		In: os.Stdin, Out: os.Stdout, Terminal: term.IsTerminal(int(os.Stdout.Fd())), LocalPassword: password,
 	})
 }
@@ -84,14 +87,14 @@ func runRedisServer(args []string) (err error) {
 		About:           "Runs a whole store in this process. It takes a redis.conf, then directives and these flags as --name value.",
 		KeepsRedisFiles: true,
 		Defaults: map[string]string{
-			"data": findVolume(), "servers": "127.0.0.1:0", "number-of-servers": "1", "duplication": "0", "log": "console",
+			"data": findVolume().path, "servers": "127.0.0.1:0", "number-of-servers": "1", "duplication": "0", "log": "console",
 		},
 	}
 	if len(args) == 1 && slices.Contains([]string{"-v", "--version", "-h", "--help", "--help-all"}, args[0]) {
 		_, _, err := program.Parse([]string{cmp.Or(map[string]string{"-v": "--version"}[args[0]], args[0])}, os.Stdout)
 		return err
 	}
-	if program.Directives, err = readDirectives(secret.Hide(args, "--requirepass", "--masterauth")); err != nil {
+	if program.Directives, err = readDirectives(secret.HideAll(args)); err != nil {
 		return err
 	}
 	settings, _, err := program.Parse(nil, os.Stdout)
@@ -101,29 +104,19 @@ func runRedisServer(args []string) (err error) {
 	// Backup jobs for Redis call BGSAVE and copy this file.
 	settings.BackupDir, settings.DumpName = cmp.Or(settings.BackupDir, settings.Data), settings.Redis.Dump
 	// Other containers may share the loopback interface, and no other directory may be writable.
-	settings.SecretFile = cmp.Or(settings.SecretFile, filepath.Join(settings.Data, "secret"))
+	settings.SecretFile = cmp.Or(settings.SecretFile, filepath.Join(settings.Data, secretFile))
 	if err := os.Setenv("TMPDIR", settings.Data); err != nil {
 		return err
 	}
 	publishOpsAddr(&settings)
 	netpoll.Dedicate()
 	return Serve(ctx, settings, func(ctx context.Context, st *standalone.Store) error {
+		logFilesLeftAside(settings.Data, st.Log())
 		if st.AwaitInSync(ctx) {
 			fmt.Println("* Ready to accept connections") // Testcontainers waits for this line of Redis' log
 		}
 		return nil
 	})
-}
-
-// findVolume returns the default data directory. Bitnami's images have theirs elsewhere, and a volume that is
-// mounted there must not stay unused.
-func findVolume() string {
-	for _, dir := range []string{"/bitnami/valkey", "/bitnami/redis", "/bitnami/keydb", "/bitnami"} {
-		if _, err := os.Stat(dir); err == nil {
-			return cmp.Or(map[string]string{"/bitnami": "/bitnami/redis"}[dir], dir) + "/data"
-		}
-	}
-	return "/data"
 }
 
 // implicitFiles are those that other images read without an argument. They may have the password.
@@ -133,6 +126,23 @@ var implicitFiles = []string{
 	"/opt/bitnami/redis/etc/redis.conf", "/opt/bitnami/redis/mounted-etc/redis.conf", "/opt/bitnami/redis/mounted-etc/overrides.conf",
 	"/opt/bitnami/valkey/etc/valkey.conf", "/opt/bitnami/valkey/mounted-etc/valkey.conf", "/opt/bitnami/valkey/mounted-etc/overrides.conf",
 	"/redis-stack.conf",
+}
+
+// stockFiles come with other images, whose start commands name them. This image needs them only if they are mounted.
+var stockFiles = []string{
+	"/etc/keydb/keydb.conf", "/etc/keydb/redis.conf", "/etc/redis-stack.conf", "/opt/redis-stack/etc/redis-stack.conf",
+	"/opt/bitnami/keydb/etc/keydb.conf", "/opt/bitnami/redis/etc/redis.conf", "/opt/bitnami/valkey/etc/valkey.conf",
+}
+
+// omitStockFile removes such a file from the arguments if it is absent. One that can't be read may have the password.
+func omitStockFile(args []string) []string {
+	if len(args) == 0 || !slices.Contains(stockFiles, args[0]) {
+		return args
+	}
+	if _, err := os.Lstat(args[0]); os.IsNotExist(err) {
+		return args[1:]
+	}
+	return args
 }
 
 // readDirectives returns the directives from the files and variables of popular Redis images, and then those
@@ -145,7 +155,7 @@ func readDirectives(args []string) ([]redisconf.Directive, error) {
 			errs = append(errs, in.Add(nameImageVariable(variable), words...))
 		}
 	}
-	if strings.HasPrefix(findVolume(), "/bitnami") {
+	if strings.HasPrefix(findStandardDirectory(), "/bitnami") {
 		add("AOF_ENABLED", "appendonly", cmp.Or(imageVariable("AOF_ENABLED"), "yes"))
 	} else if strings.EqualFold(imageVariable("AOF_ENABLED"), "no") { // a cache may have no volume
 		add("AOF_ENABLED", "appendonly", "no")
@@ -182,6 +192,6 @@ func readDirectives(args []string) ([]redisconf.Directive, error) {
 			errs = append(errs, errors.New(nameImageVariable(variable)+": unbalanced quotes"))
 		}
 	}
-	errs = append(errs, in.ReadArgs("command line", args))
+	errs = append(errs, in.ReadArgs("command line", omitStockFile(args)))
 	return in.Directives, errors.Join(errs...)
 }

@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	recordFile = "redis-files.json"
+	// RecordFile has the record.
+	RecordFile = "redis-files.json"
 	// maxEarlier limits record.Earlier, and so the dumps that may be written while a volume is being copied.
 	maxEarlier = 64
 )
@@ -58,7 +59,7 @@ type record struct {
 	ChoseRedis bool
 }
 
-// sealedRecord is the format of recordFile.
+// sealedRecord is the format of RecordFile.
 type sealedRecord struct {
 	Record   json.RawMessage
 	Checksum checksum
@@ -69,7 +70,7 @@ func (v layout) readRecord() *record {
 	var sealed sealedRecord
 	var r record
 	decode := func(file io.Reader) error { return json.NewDecoder(file).Decode(&sealed) }
-	if v.readFile(context.Background(), filepath.Join(v.data, recordFile), decode) != nil {
+	if v.readFile(context.Background(), filepath.Join(v.data, RecordFile), decode) != nil {
 		return nil
 	}
 	if sumText(string(sealed.Record)) != sealed.Checksum || json.Unmarshal(sealed.Record, &r) != nil {
@@ -82,7 +83,7 @@ func (v layout) writeRecord(dir string, r record) error {
 	r.Written = time.Now().UnixNano()
 	text, _ := json.Marshal(r) // these types can't fail
 	sealed, _ := json.Marshal(sealedRecord{text, sumText(string(text))})
-	return v.replaceFile(filepath.Join(dir, recordFile), bytes.NewReader(sealed), r.Written)
+	return v.replaceFile(filepath.Join(dir, RecordFile), bytes.NewReader(sealed), r.Written)
 }
 
 // setDump notes which dump is in place.

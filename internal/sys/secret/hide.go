@@ -25,6 +25,15 @@ func Hide(args []string, flags ...string) []string {
 	return own
 }
 
+// HideAll is Hide for a program that may have a secret in any argument.
+func HideAll(args []string) []string {
+	own := Hide(args)
+	for _, a := range args {
+		mask(a)
+	}
+	return own
+}
+
 func mask(text string) {
 	for i := range len(text) {
 		unsafe.Slice(unsafe.StringData(text), len(text))[i] = '*'

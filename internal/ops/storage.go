@@ -7,11 +7,18 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
+var temporaryStorage = map[hostfs.Lifetime]health.TemporaryStorage{
+	hostfs.InMemory: health.InMemory, hostfs.ContainerLayer: health.ContainerLayer,
+	hostfs.AnonymousVolume: health.AnonymousVolume, hostfs.PodVolume: health.PodVolume,
+}
+
 // CheckStorage logs a warning if the data directory does not last, and returns it for the status.
 func CheckStorage(dir string, log *zap.Logger) []health.Problem {
-	warnings := health.DescribeLifetime(dir, hostfs.FindMount(dir).Lifetime)
-	for _, p := range warnings {
-		log.Warn("the data directory is temporary", zap.String("why", p.About))
+	kind, isTemporary := temporaryStorage[hostfs.FindMount(dir).Lifetime]
+	if !isTemporary {
+		return nil
 	}
-	return warnings
+	warning := kind.Describe(dir)
+	log.Warn("the data directory is temporary", zap.String("why", warning.About))
+	return []health.Problem{warning}
 }

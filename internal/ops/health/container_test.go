@@ -9,7 +9,6 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
-	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
 // containerState is a healthy one-container store, which a test changes.
@@ -142,8 +141,8 @@ func TestOnlyKnownCopiesAreOffSite(t *testing.T) {
 }
 
 func TestTemporaryDataIsNotCalledSafe(t *testing.T) {
-	for lifetime := hostfs.InMemory; lifetime <= hostfs.PodVolume; lifetime++ {
-		c := describeContainer(func(s *containerState) { s.warnings = DescribeLifetime("/data", lifetime) }).Container
+	for _, kind := range []TemporaryStorage{InMemory, ContainerLayer, AnonymousVolume, PodVolume} {
+		c := describeContainer(func(s *containerState) { s.warnings = []Problem{kind.Describe("/data")} }).Container
 		if c.Level != Good || strings.Contains(c.Say+c.About, "disk") || !strings.Contains(c.Warnings[0].About, "To keep the data") {
 			t.Errorf("%+v", c)
 		}
@@ -152,7 +151,7 @@ func TestTemporaryDataIsNotCalledSafe(t *testing.T) {
 
 func TestDiskWithoutInodesNeedsNoDeletionOfKeys(t *testing.T) {
 	var inodes Report
-	inodes.CheckInodes(hostfs.Inodes{Total: 2048})
+	inodes.CheckInodes(0, 400)
 	c := describeContainer(func(s *containerState) { s.Servers[0].Room, s.warnings = wire.CapacityLow, inodes.Warnings }).Container
 	if c.Say != "The disk is full" || !strings.Contains(c.About, "inodes") || strings.Contains(c.About, "keys") {
 		t.Errorf("%+v", c)

@@ -1,36 +1,33 @@
 package health
 
-import "github.com/distributedstorage/ds/internal/sys/hostfs"
+// TemporaryStorage is a kind of data directory that does not last.
+type TemporaryStorage struct{ say, cause, remedy string }
 
-// DescribeLifetime returns the warning for a data directory that does not last, or nil.
-func DescribeLifetime(dir string, lifetime hostfs.Lifetime) []Problem {
-	const mountVolume = "mount a named volume or a directory of the host there"
-	var say, cause, remedy string
-	switch lifetime {
-	case hostfs.Lasting:
-		return nil
-	case hostfs.InMemory:
-		say, remedy = "The data is only in memory", "use a volume on a disk"
-		cause = "is a tmpfs. Its files end with a reboot or a power loss, and in a container usually when that stops."
-	case hostfs.ContainerLayer:
-		say, remedy = "The data ends with the container", mountVolume
-		cause = "is no volume. Its files end when the container is removed or replaced, as by an upgrade."
-	case hostfs.AnonymousVolume:
-		say, remedy = "The data ends with the container", mountVolume
-		cause = "is an anonymous volume. After \"docker compose down\" or \"docker rm\", the next container starts empty."
-	case hostfs.PodVolume:
-		say, remedy = "The data ends with the pod", "mount a persistent volume there"
-		cause = "is an emptyDir. Its files end when the pod is deleted or moved, as by an upgrade."
-	}
-	about := printable(dir) + " " + cause + " To keep the data, take a backup, " + remedy + ", and restore the backup."
-	return []Problem{{CodeDataTemporary, Needy, say, about}}
+const mountVolume = "mount a named volume or a directory of the host there"
+
+// The kinds of temporary storage.
+var (
+	InMemory = TemporaryStorage{"The data is only in memory",
+		"is a tmpfs. Its files end with a reboot or a power loss, and in a container usually when that stops.", "use a volume on a disk"}
+	ContainerLayer = TemporaryStorage{"The data ends with the container",
+		"is no volume. Its files end when the container is removed or replaced, as by an upgrade.", mountVolume}
+	AnonymousVolume = TemporaryStorage{"The data ends with the container",
+		"is an anonymous volume. After \"docker compose down\" or \"docker rm\", the next container starts empty.", mountVolume}
+	PodVolume = TemporaryStorage{"The data ends with the pod",
+		"is an emptyDir. Its files end when the pod is deleted or moved, as by an upgrade.", "mount a persistent volume there"}
+)
+
+// Describe returns the warning for a data directory of this kind.
+func (s TemporaryStorage) Describe(dir string) Problem {
+	about := printable(dir) + " " + s.cause + " To keep the data, take a backup, " + s.remedy + ", and restore the backup."
+	return Problem{CodeDataTemporary, Needy, s.say, about}
 }
 
-// CheckInodes warns of a disk that can hold few more files.
-func (r *Report) CheckInodes(inodes hostfs.Inodes) {
+// CheckInodes warns of a disk that can hold few more files. An archive leaves the reserve to the store.
+func (r *Report) CheckInodes(free, reserve int64) {
 	// An archive pauses with twice as many left, and has its own warning.
-	if inodes.Free < inodes.ComputeReserve()/2 {
-		r.Warn(CodeInodesLow, "The disk is running out of inodes", "It can hold "+Count(inodes.Free, "more file")+
+	if free < reserve/2 {
+		r.Warn(CodeInodesLow, "The disk is running out of inodes", "It can hold "+Count(free, "more file")+
 			". Without inodes, writes, dumps and starts fail. "+inodeRemedy)
 	}
 }

@@ -11,9 +11,9 @@ import (
 func TestTasksShareTheirMoments(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		origin = time.Now()
-		time.Sleep(100 * time.Millisecond)
+		<-time.After(100 * time.Millisecond)
 		slow := After(time.Second)
-		time.Sleep(700 * time.Millisecond)
+		<-time.After(700 * time.Millisecond)
 		fast := After(250 * time.Millisecond)
 		require.Equal(t, (<-fast).Sub(origin), time.Second)
 		require.Equal(t, (<-slow).Sub(origin), time.Second)

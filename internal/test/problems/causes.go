@@ -8,7 +8,6 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/ops/health"
-	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
 const (
@@ -78,9 +77,9 @@ var causes = map[health.Code]cause{
 		r.AddLoss(status.Loss{Count: 1, At: now, Cause: "A disk has failed."})
 	}},
 	health.CodeDataTemporary: {report: func(r *report) {
-		r.AddWarning(health.DescribeLifetime("/data", hostfs.AnonymousVolume)[0])
+		r.AddWarning(health.AnonymousVolume.Describe("/data"))
 	}},
-	health.CodeInodesLow: {report: func(r *report) { r.CheckInodes(hostfs.Inodes{Free: 999, Total: 655_360}) }},
+	health.CodeInodesLow: {report: func(r *report) { r.CheckInodes(999, 2000) }},
 	health.CodeOneDisk:   {report: func(r *report) { r.AddWarning(health.OneDisk) }},
 	health.CodeRiskyPlacement: {from: OneRouter, report: func(r *report) {
 		r.AddRisks((&health.Domains{Routers: []placement.Location{{Host: "a"}, {Host: "a"}, {Host: "b"}}}).FindRisks())

@@ -21,12 +21,17 @@ const (
 )
 
 func printStatus(out io.Writer, r *health.Report) {
+	warnings := r.Warnings
+	for ; len(warnings) > 0 && warnings[0].Level == health.Failing && r.Level != health.Failing; warnings = warnings[1:] {
+		printProblem(out, "Warning: "+warnings[0].Say, warnings[0].About) // clients get errors, which matters most
+		fmt.Fprintln(out)
+	}
 	printProblem(out, r.Say, r.About)
 	for _, p := range r.Problems[min(1, len(r.Problems)):] { // the first one is the verdict
 		fmt.Fprintln(out)
 		printProblem(out, p.Say, p.About)
 	}
-	for _, w := range r.Warnings {
+	for _, w := range warnings {
 		fmt.Fprintln(out)
 		printProblem(out, "Warning: "+w.Say, w.About)
 	}

@@ -183,3 +183,15 @@ func TestStatusOfAnArchive(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestStatusBeginsWithWhatFails(t *testing.T) {
+	r := health.Report{Verdict: health.Verdict{Level: health.Good, Say: "All replicas are in sync"}}
+	r.AddWarning(health.Problem{Level: health.Needy, Say: "A risk"})
+	r.AddWarning(health.Problem{Level: health.Failing, Say: "Writes fail"})
+	var out strings.Builder
+	printStatus(&out, &r)
+	want := "Warning: Writes fail. All replicas are in sync. Warning: A risk."
+	if got := strings.Join(strings.Fields(out.String()), " "); !strings.HasPrefix(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

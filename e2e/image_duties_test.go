@@ -34,6 +34,7 @@ func TestStartCommandsFindTheDataOfTheirImages(t *testing.T) {
 	for _, c := range []struct{ mount, options, command string }{
 		{"/var/lib/redis", "-w /var/lib/redis", ""},
 		{"/var/lib/redis-stack", "", "redis-stack-server --save 60 1"},
+		{"/snapshots", "", "redis-stack-server --dir /snapshots"},
 		{"/srv", "-e REDIS_DATA_DIR=/srv --entrypoint /entrypoint.sh", ""},
 		{"/bitnami/redis/data", "", "/opt/bitnami/scripts/redis/run.sh --maxmemory 100mb"},
 		{"/data", "", "keydb-server /etc/keydb/keydb.conf --server-threads 2"},
@@ -50,6 +51,17 @@ func TestStartCommandsFindTheDataOfTheirImages(t *testing.T) {
 			require.Equal(t, r.shell("docker exec "+r.runImage(options, c.command)+" redis-cli mget old new"), "redis\nstore")
 		})
 	}
+}
+
+func TestBitnamisVariableImportsAppendOnlyFiles(t *testing.T) {
+	parallelDockerTest(t)
+	r := &replaced{t: t, dir: t.TempDir()}
+	socket := difftest.StartRedis(t, "--dir", r.dir, "--appendonly", "yes", "--appendfsync", "always")
+	r.shell(`printf 'save\nset old redis\n' | redis-cli -s ` + socket)
+	volume := "-v " + r.newVolume() + ":/srv"
+	r.shell("tar -c appendonlydir | docker run --rm -i --name " + newName() + " " + volume + " ds:local tar -xC /srv")
+	id := r.runImage(volume+" -e REDIS_DATA_DIR=/srv", "/run.sh")
+	require.Equal(t, r.shell("docker exec "+id+" redis-cli get old"), "redis")
 }
 
 func TestWorkingDirectoryOfAProject(t *testing.T) {

@@ -1,6 +1,7 @@
 package image
 
 import (
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -35,6 +36,12 @@ func (d directory) isLastingVolume() bool {
 
 // findVolume returns the default data directory.
 func findVolume() directory { return chooseDirectory(examineDirectories()) }
+
+// usesVariableDirectory reports whether Bitnami's variable has chosen the data directory.
+func usesVariableDirectory() bool {
+	dir := imageVariable("DATA_DIR")
+	return dir != "" && dir != findStandardDirectory() && findVolume().path == hostfs.ResolvePath(dir)
+}
 
 // findStandardDirectory returns the directory of releases up to 0.6.1. Bitnami's images have theirs elsewhere, and a
 // volume that is mounted there must not stay unused.
@@ -152,6 +159,9 @@ func logFilesLeftAside(dir string, log *zap.Logger) {
 	standard, others := examineDirectories()
 	for _, d := range append(others, standard) {
 		remedy := "load them with dsctl restore"
+		if !d.isWritable {
+			remedy = fmt.Sprintf("make that directory writable for this user (uid %d), and start a new store; or %s", os.Getuid(), remedy)
+		}
 		if hostfs.ResolvePath(d.path) == hostfs.ResolvePath(dir) {
 			d.redisFiles = slices.DeleteFunc(d.redisFiles, func(name string) bool { return filepath.Ext(name) != ".dfs" })
 			remedy = "run SAVE RDB in Dragonfly, and load that file with dsctl restore"

@@ -6,11 +6,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/standalone/volume"
+	"github.com/distributedstorage/ds/internal/sys/hostfs"
 	"github.com/distributedstorage/ds/internal/sys/secret"
 )
 
@@ -26,7 +28,8 @@ func runEntrypoint(args []string) error {
 	if len(args) == 0 || strings.HasPrefix(args[0], "-") || strings.HasSuffix(args[0], ".conf") {
 		args = append([]string{"redis-server"}, args...)
 	}
-	if (args[0] == "redis-server" || args[0] == "valkey-server") && os.Getuid() == 0 && claimVolume(findVolume()) == nil {
+	isServer := args[0] == "redis-server" || args[0] == "valkey-server"
+	if isServer && os.Getuid() == 0 && claimVolume(findVolume()) == nil && claimNamedVolume(args[1:]) == nil {
 		if dir := os.Getenv("DS_ARCHIVE"); filepath.IsAbs(dir) {
 			_ = os.Lchown(dir, imageUser, -1) // a new volume belongs to root; the archiver reports any problem
 		}
@@ -68,7 +71,34 @@ func claimVolume(d directory) error {
 	return errors.Join(errs...)
 }
 
-// isReachable reports whether imageUser may pass the parents of a path, unlike those of /root/data.
+// claimNamedVolume claims the volume that a dir directive names, if only root can write to it. Redis Stack runs as
+// root, and leaves its volumes so.
+func claimNamedVolume(args []string) error {
+	if slices.ContainsFunc(args, isStream) {
+		return nil
+	}
+	directives, _ := readDirectives(args) // the store reports the errors
+	var dir string
+	for _, d := range directives {
+		if d.Name == "dir" && len(d.Args) == 1 {
+			dir = hostfs.ResolvePath(d.Args[0])
+		}
+	}
+	info, err := os.Stat(dir)
+	isOnlyRoots := err == nil && info.IsDir() && info.Sys().(*syscall.Stat_t).Uid == 0 && info.Mode()&0o022 == 0
+	if !isOnlyRoots || !hostfs.FindMount(dir).IsVolume() {
+		return nil
+	}
+	return claimVolume(examineDirectory(dir))
+}
+
+// isStream reports whether an argument names a configuration that can be read only once.
+func isStream(arg string) bool {
+	info, err := os.Stat(arg)
+	return arg == "-" || err == nil && !info.Mode().IsRegular() && !info.IsDir()
+}
+
+// isReachable reports whether imageUser may pass the parents of a path, which root's home does not allow.
 func isReachable(path string) bool {
 	parent := filepath.Dir(path)
 	if parent == path {

@@ -155,7 +155,8 @@ func readDirectives(args []string) ([]redisconf.Directive, error) {
 			errs = append(errs, in.Add(nameImageVariable(variable), words...))
 		}
 	}
-	if strings.HasPrefix(findStandardDirectory(), "/bitnami") {
+	replacesBitnami := strings.HasPrefix(findStandardDirectory(), "/bitnami") || usesVariableDirectory()
+	if replacesBitnami {
 		add("AOF_ENABLED", "appendonly", cmp.Or(imageVariable("AOF_ENABLED"), "yes"))
 	} else if strings.EqualFold(imageVariable("AOF_ENABLED"), "no") { // a cache may have no volume
 		add("AOF_ENABLED", "appendonly", "no")

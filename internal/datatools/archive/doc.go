@@ -45,10 +45,14 @@
 // # Handovers
 //
 // A handover is an empty segment that names the next owner, or releases the archive (handover.go). Later
-// headers repeat it. The next owner has its own versions, so it begins a base, and earlier points stay.
+// headers repeat it. The next owner has its own versions, so it begins a base, and earlier points stay. An
+// owner that undoes its demotion continues from its last point instead.
 //
 //   - The newest header and the store's standing decide what an archiver does (duty.go), and what a command
-//     does (switchover_plan.go). Both are pure, and switchover_model_test.go interleaves them.
+//     does (switchover_plan.go, promotion_plan.go). Both are pure, and switchover_model_test.go interleaves them.
+//   - A handover names a store and one of its promotions, whose ID the store has recorded before (standing.go).
+//     So a copy of its volume does not take office too.
+//   - A former owner keeps its data until the next one has a restore point.
 //   - A demotion releases the archive only after a point that has the store's final version.
 //   - A promotion writes only its handover. The store's archiver finds its name there, applies the rest, and
 //     changes the role. Otherwise a killed dsctl leaves no primary, or two standbys both win.
@@ -56,7 +60,8 @@
 //   - An archiver demotes a former owner, and keeps its spool (fence.go). It looks at its start, after a
 //     conflict or a day without an upload, and every 2 s while it is idle. It refuses any other store, which may
 //     have the wrong prefix.
-//   - A standby that was promoted without its archive is not fenced by that one, even as a former owner.
+//   - A forced promotion goes on without a storage that fails, or that makes no progress (storage_watch.go). Only a
+//     later promotion then fences the store, and the same command adds the missing handover.
 //   - A standby is reloaded after a base that does not continue the earlier points, or after retention has
 //     overtaken it (standby_batch.go). It refuses an archive that its point's store has never owned.
 //   - A follower polls twice a second, and reads each segment once (tail.go). That is 172,800 requests a day,
@@ -64,6 +69,8 @@
 //
 // # Rejected alternatives
 //
+//   - A new owner that continues without a base. A standby's flushes and expiry clock are its own, and it has no
+//     feed that is held from its last point, so a missed difference would reach every later point unnoticed.
 //   - A release by the archiver in place of dsctl. It could arrive long after an operator has undone the
 //     demotion during an outage of the bucket.
 //   - A request that waits for a cut, in place of polling. It would need exceptions in shutdown, the slow log

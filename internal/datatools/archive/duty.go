@@ -9,44 +9,6 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
-// standing is a store's relation to its archive, as its journal records it.
-type standing struct {
-	store string
-	role  roles.Role
-	// point is the restore point that a standby has, or had before the batch in progress. A promoted store keeps it.
-	point  Mark
-	source string // the store that wrote that point
-	// fenced means that the store was demoted because the archive had passed to another, so it may have later writes.
-	fenced bool
-	// abandoned is the location that a standby could not reach when it was promoted. It does not fence the store,
-	// unless that has owned it since.
-	abandoned string
-}
-
-// toRole returns the standing of a store that takes a role with no restore point.
-func (s standing) toRole(role roles.Role) standing { return standing{store: s.store, role: role} }
-
-// toPrimary returns the standing of a store that begins to accept writes.
-func (s standing) toPrimary() standing {
-	return standing{store: s.store, role: roles.Primary, point: s.point}
-}
-
-// toFenced returns the standing of a primary that has lost its archive.
-func (s standing) toFenced() standing {
-	return standing{store: s.store, role: roles.Demoted, fenced: true}
-}
-
-// isFullyArchived reports whether a demoted store has released the archive with all its writes.
-func (s standing) isFullyArchived(newest *header) bool {
-	former, _ := newest.findFormer(s.store)
-	return s.role == roles.Demoted && !s.fenced && former.Demoted
-}
-
-// isAppointed reports whether the archive waits for the store to become its primary.
-func (s standing) isAppointed(newest *header) bool {
-	return newest.isHandover() && newest.Handover.Owner == s.store
-}
-
 // duty is what a store's archiver does next.
 type duty int
 
@@ -57,6 +19,7 @@ const (
 	dutyWatch                  // wait for the next segment
 	dutyCatchUp                // bring the standby to the newest restore point
 	dutyTakeOffice             // make the store the primary
+	dutyFollow                 // make the store a standby
 )
 
 // chooseDuty decides by the newest header of the archive at a location. isStuck means that a lasting failure keeps
@@ -65,16 +28,18 @@ func chooseDuty(s standing, newest *header, location string, isStuck bool) duty 
 	if s.role.Follows() {
 		return chooseStandbyDuty(s, newest, isStuck)
 	}
-	mayWrite := newest.Segment == 0 || newest.findOwner() == s.store
-	_, isFormer := newest.findFormer(s.store)
+	mayWrite := newest.Segment == 0 || s.owns(newest)
+	hasSuccessorsPoint := newest.hasOwnPoint() || newest.isReleased() && !s.isPreviousOwner(newest)
 	switch {
 	case s.role == roles.Demoted && s.isAppointed(newest):
 		return dutyTakeOffice
-	case s.role == roles.Demoted && !mayWrite:
-		return dutyWatch
 	case mayWrite:
 		return dutyWrite
-	case isFormer && s.abandoned != location:
+	case s.awaitsBase && hasSuccessorsPoint:
+		return dutyFollow
+	case s.role == roles.Demoted:
+		return dutyWatch
+	case s.isReplaced(newest, location):
 		return dutyFence
 	}
 	return dutyRefuse

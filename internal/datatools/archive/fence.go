@@ -81,7 +81,7 @@ func (a *archiver) checkOwner(ctx context.Context, newest *header) error {
 	}
 	s, err := dialSite(ctx, &a.Config)
 	if hasCode(err, "ERR") { // a router of an earlier release
-		return a.explainForeign()
+		return a.explainForeign(ctx)
 	} else if err != nil {
 		return classifyRouterError(err)
 	}
@@ -90,7 +90,7 @@ func (a *archiver) checkOwner(ctx context.Context, newest *header) error {
 	case dutyWrite:
 		return nil
 	case dutyRefuse:
-		return a.explainForeign()
+		return a.explainForeign(ctx)
 	case dutyFence:
 		if err := a.fence(ctx, s); err != nil {
 			return err
@@ -110,7 +110,14 @@ func classifyRouterError(err error) error {
 	return fmt.Errorf("%w: %w", errNoRouter, err)
 }
 
-func (a *archiver) explainForeign() error {
+func (a *archiver) explainForeign(ctx context.Context) error {
+	if s, err := dialSite(ctx, &a.Config); err == nil {
+		defer s.Close()
+		if s.place.Abandoned == a.Store.String() {
+			return fmt.Errorf("%s %w, which is not fenced and may accept writes too, because this store was promoted "+
+				`without the archive. Run "dsctl standby promote --force" again`, a.Store, ErrForeign)
+		}
+	}
 	return fmt.Errorf("%s %w, and stays restorable. Archive this store to a new prefix or directory, "+
 		"even if it was restored from there, or runs on copies of that store's volumes. "+
 		`To succeed that store instead, use "dsctl standby start" or "dsctl restore --take-over"`, a.Store, ErrForeign)
@@ -123,7 +130,7 @@ func (a *archiver) fence(ctx context.Context, s *site) error {
 		return classifyRouterError(err)
 	}
 	if settings.Level < kv.LevelSites { // it has no roles; only a restore takes its archive over
-		return a.explainForeign()
+		return a.explainForeign(ctx)
 	}
 	var outage respclient.Outage
 	for {

@@ -155,7 +155,7 @@ func (t *lossTracker) observeWrite(r *record) error {
 	items, err := countItems(r)
 	for ; d != nil && err == nil; d = d.earlier {
 		loss := &t.losses[d.flush]
-		isOfLaterOwner := t.point.header != nil && t.point.header.Handover.Segment > loss.Before.Segment
+		isOfLaterOwner := t.point.header != nil && t.point.header.findSeriesStart() > loss.Before.Segment
 		if d.state != keyBack && (isOfLaterOwner || r.Head.Version.Seq > loss.lastSeq) {
 			loss.addWrite(d, r, items)
 		}

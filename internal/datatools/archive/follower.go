@@ -28,8 +28,9 @@ const (
 // follower is the archiver of a store that does not own the archive. It performs the duties of chooseDuty.
 type follower struct {
 	*archiver
-	tail tail
-	site *site // nil while there is no connection
+	tail    tail
+	storage *watchedStore // of tail
+	site    *site         // nil while there is no connection
 	// session is the context of site, which outlasts a.stop by batchStopTimeout.
 	session context.Context
 
@@ -55,7 +56,8 @@ type batchAttempt struct {
 func (a *archiver) follow() {
 	session, cancel := context.WithCancel(context.WithoutCancel(a.stop))
 	defer context.AfterFunc(a.stop, func() { time.AfterFunc(batchStopTimeout, cancel) })()
-	f := &follower{archiver: a, tail: tail{store: a.Store, scratchDir: a.spool.dir}, session: session}
+	storage := &watchedStore{Store: a.Store}
+	f := &follower{archiver: a, tail: tail{store: storage, scratchDir: a.spool.dir}, storage: storage, session: session}
 	a.status.restart(health.Archive{Following: true})
 	a.status.notef("following %s", a.Store)
 	var reporter sync.WaitGroup
@@ -84,6 +86,7 @@ func (f *follower) reportUntil(ctx context.Context) {
 			continue
 		}
 		for err == nil {
+			f.status.update(func(r *health.Archive) { r.StalledMillis = f.storage.measureStall().Milliseconds() })
 			_, err = c.Call("DS", "ARCHIVE", "REPORT", f.status.encode(0, nil))
 			err = cmp.Or(respclient.Sleep(ctx, followInterval), err)
 		}
@@ -100,7 +103,9 @@ func (f *follower) pollArchive() {
 	if newest == nil {
 		return
 	}
-	f.status.update(func(r *health.Archive) { r.Newest, r.Released = newest.Point.At, newest.isReleased() })
+	f.status.update(func(r *health.Archive) {
+		r.Newest, r.Released, r.AwaitsPoint = newest.Point.At, newest.isReleased(), newest.lacksOwnersPoint()
+	})
 	if newest.Handover.Segment != f.handover {
 		f.handover, f.handoverAt = newest.Handover.Segment, time.Now()
 		f.failure, f.retryAt = nil, time.Time{} // a promotion must not wait for the pause
@@ -145,6 +150,7 @@ func (f *follower) performDuty() (ended bool, err error) {
 		return false, err
 	}
 	s, newest := f.site.standing(), f.tail.findNewest()
+	f.status.update(func(r *health.Archive) { r.KeepsData = s.awaitsBase })
 	if newest == nil {
 		return s.role == roles.Primary, nil
 	}
@@ -156,6 +162,8 @@ func (f *follower) performDuty() (ended bool, err error) {
 	case dutyCatchUp:
 		f.attemptBatch(s)
 		return false, nil
+	case dutyFollow:
+		return false, f.site.changeStanding(s.toRole(roles.Applying))
 	case dutyTakeOffice:
 		if err := f.site.changeStanding(s.toPrimary()); err != nil {
 			return false, err
@@ -204,7 +212,7 @@ func (f *follower) catchUp(s standing) error {
 	}
 	if b.reloads {
 		f.status.notef("loading the restore point %s", b.point.Mark)
-		from = place{Epoch: from.Epoch}
+		from = place{Epoch: from.Epoch, Promotions: from.Promotions}
 	}
 	return cmp.Or(f.site.apply(b.point, from), err)
 }

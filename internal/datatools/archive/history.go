@@ -260,7 +260,7 @@ func (h *historyReader) compare(before, after *record) {
 
 // differ reports whether a key was written between two points. A new owner has its own versions for the same data.
 func (h *historyReader) differ(before, after kv.Head) bool {
-	if h.point.header.Handover.Segment != h.previous.Handover.Segment {
+	if h.point.header.findSeriesStart() != h.previous.findSeriesStart() {
 		after.Version = before.Version
 	}
 	return after != before

@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -22,9 +23,12 @@ type place struct {
 	Toward int64 `json:",omitempty"`
 
 	// See standing.
-	Source    string `json:",omitempty"`
-	Fenced    bool   `json:",omitempty"`
-	Abandoned string `json:",omitempty"`
+	Source      string `json:",omitempty"`
+	Fenced      bool   `json:",omitempty"`
+	AwaitsBase  bool   `json:",omitempty"`
+	Abandoned   string `json:",omitempty"`
+	AbandonedAt int64  `json:",omitempty"`
+	Promotions  string `json:",omitempty"`
 }
 
 // site is a connection to a store, with its role as last seen.
@@ -87,4 +91,46 @@ func (s *site) demote(p place) error { return s.ask("DEMOTE", p.encode()) }
 func (p *place) encode() string {
 	text, _ := json.Marshal(p) // cannot fail
 	return string(text)
+}
+
+var errStandingChanged = errors.New("the store's role has changed meanwhile")
+
+// standing returns the store's standing as last seen.
+func (s *site) standing() standing {
+	p := &s.place
+	return standing{
+		store: s.name(), role: s.Role, point: p.Mark, source: p.Source, fenced: p.Fenced, awaitsBase: p.AwaitsBase,
+		abandoned: p.Abandoned, abandonedAt: p.AbandonedAt, promotions: p.Promotions,
+	}
+}
+
+// claim makes this connection the only one that may change the store's standing. It returns errStandingChanged if
+// that differs from the one last seen, on which the caller's decision rests.
+func (s *site) claim() error {
+	seen := s.standing()
+	if err := s.ask("CLAIM"); err != nil {
+		return err
+	}
+	if s.standing() != seen {
+		return errStandingChanged
+	}
+	return nil
+}
+
+// changeStanding replaces the standing that was last seen. A planned demotion first lets workers confirm their jobs.
+func (s *site) changeStanding(to standing) error {
+	if err := s.claim(); err != nil {
+		return err
+	}
+	p := place{
+		Mark: to.point, Epoch: s.place.Epoch, Source: to.source, Fenced: to.fenced, AwaitsBase: to.awaitsBase,
+		Abandoned: to.abandoned, AbandonedAt: to.abandonedAt, Promotions: to.promotions,
+	}
+	if to.role == roles.AtPoint { // it stays there
+		p.Sum, p.Flushed = s.place.Sum, s.place.Flushed
+	}
+	if to.role == roles.Demoted && !to.fenced && s.Role == roles.Primary {
+		return s.demote(p)
+	}
+	return s.setRole(to.role, p)
 }

@@ -20,7 +20,7 @@ func (a *Archive) loadBatch(ctx context.Context, from place) (standbyBatch, erro
 	if err != nil && !IsDefect(err) {
 		return standbyBatch{}, err
 	}
-	hasNewOwner := err == nil && target.Handover.Segment > from.Segment
+	hasNewOwner := err == nil && target.findSeriesStart() > from.Segment
 	hasLostEnd := a.newest.Point.Segment < from.Toward // of the archive, after an interrupted batch
 	if from.Segment == 0 || hasNewOwner || hasLostEnd {
 		return a.loadWhole(ctx)

@@ -94,7 +94,7 @@ func (s *status) update(change func(*health.Archive)) {
 func (s *status) addUploaded(h *header, bytes int64, hasBase bool) {
 	s.update(func(r *health.Archive) {
 		s.size.addUploaded(h, bytes)
-		r.Segment = h.Segment
+		r.Segment, r.AwaitsPoint = h.Segment, h.lacksOwnersPoint()
 		if r.Base = h.NextBase.First != 0; h.isPoint() && hasBase {
 			r.Oldest, r.Newest = cmp.Or(r.Oldest, h.At), h.At
 		}

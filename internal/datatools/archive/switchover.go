@@ -2,8 +2,7 @@ package archive
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
+	"crypto/rand"
 	"fmt"
 	"time"
 
@@ -11,9 +10,6 @@ import (
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/ops/health"
 )
-
-// progressTimeout is how long a command retries without progress, for example during a restart of the router.
-const progressTimeout = 30 * time.Second
 
 // Refusal is the reason why a store may not change its role.
 type Refusal string
@@ -42,6 +38,8 @@ type SiteStatus struct {
 	Archive   string `json:"archive,omitempty"`
 	Released  bool   `json:"released,omitempty"`
 	Error     string `json:"error,omitempty"` // why a standby does not advance
+	// KeepsData means that a former primary loads the archive only once the new one has a restore point.
+	KeepsData bool `json:"keeps_data,omitempty"`
 
 	// These describe a promotion.
 	Forced   bool `json:"forced,omitempty"`   // the former primary may have had writes after Point
@@ -74,19 +72,45 @@ func (c *Control) Demote(ctx context.Context) (SiteStatus, error) {
 // Promote makes a standby the primary, or undoes a demotion. Unless force is set, the archive must be reachable,
 // and a standby's primary must have released it.
 func (c *Control) Promote(ctx context.Context, force bool) (SiteStatus, error) {
-	p := &promotionPlan{force: force}
-	o, err := c.run(ctx, p, needs{archiver: true})
+	p := &promotionPlan{id: rand.Text(), force: force}
+	memoryWarnings := c.checkMemory(ctx) // before the store evicts
+	o, err := c.run(ctx, p, needs{archiver: true, boundedWaits: force})
 	if err != nil {
 		return SiteStatus{}, err
 	}
 	status := o.describe()
 	status.Point = o.point.At
 	status.Unfenced = o.newest == nil || o.newest.findOwner() != o.store
-	status.Forced = o.abandoned == o.report.Location || !status.Unfenced && o.point.Segment != 0 && o.newest.Handover.Forced
+	status.Forced = o.abandoned == o.report.Location || !status.Unfenced && (o.point.Segment != 0 || o.newest.Handover.Promotion == p.id) && o.newest.Handover.Forced
 	if p.first != nil {
 		status.Warnings = o.settings.ListLacking(p.first.Settings)
 	}
+	status.Warnings = append(status.Warnings, memoryWarnings...)
+	if o.report.Failed && !status.Unfenced {
+		c.clearFailure(ctx, o.report.Location)
+	}
 	return status, nil
+}
+
+// checkMemory returns a warning if the store exceeds its maxmemory, which only a primary enforces. The user may lack the
+// permission to ask.
+func (c *Control) checkMemory(ctx context.Context) []string {
+	conn, err := dial(ctx, c.Router, c.Timeout)
+	if err != nil {
+		return nil
+	}
+	defer conn.Close()
+	info, _ := conn.ReadInfo("memory")
+	used, limit := info.Int("used_memory"), info.Int("maxmemory")
+	if limit == 0 || used <= limit {
+		return nil
+	}
+	effect := "evicts keys"
+	if info["maxmemory_policy"] == "noeviction" {
+		effect = "refuses writes"
+	}
+	return []string{fmt.Sprintf("the data has %s bytes, but this store's maxmemory is %s, so as the primary it %s: raise maxmemory",
+		health.Grouped(used), health.Grouped(limit), effect)}
 }
 
 // TakeOver lets a restore make the store the archive's owner. Call Check, Release and Complete in this order, and
@@ -144,7 +168,7 @@ func (t *TakeOver) runStage(ctx context.Context, stage takeOverStage) (*observat
 
 // describe returns the parts of the status that all commands share.
 func (o *observation) describe() SiteStatus {
-	status := SiteStatus{Role: string(health.NameRole(o.role)), Archive: o.report.Location}
+	status := SiteStatus{Role: string(health.NameRole(o.role)), Archive: o.report.Location, KeepsData: o.awaitsBase}
 	if o.newest != nil {
 		status.Released = o.newest.isReleased()
 	}
@@ -153,191 +177,8 @@ func (o *observation) describe() SiteStatus {
 	}
 	if status.Point != 0 {
 		status.LagMillis = max(0, o.now-status.Point)
-	} else if o.role.Follows() {
+	} else if o.role.Follows() || o.awaitsBase {
 		status.Role = RoleLoading
 	}
 	return status
-}
-
-// needs selects the parts of an observation that cost something.
-type needs struct {
-	archiver bool // refuse a store that has none
-	keys     bool
-}
-
-// planRun is one run of a plan.
-type planRun struct {
-	*Control
-	ctx   context.Context
-	plan  plan
-	needs needs
-
-	site        *site // nil while there is no connection
-	tail        tail
-	began       time.Time
-	outageBegan time.Time // zero while the archive is readable
-}
-
-// run makes a plan's moves, and returns its last observation.
-func (c *Control) run(ctx context.Context, p plan, n needs) (*observation, error) {
-	cmd := &planRun{Control: c, ctx: ctx, plan: p, needs: n, began: time.Now()}
-	defer cmd.hangUp()
-	if err := cmd.connect(); err != nil {
-		return nil, err
-	}
-	progressAt := time.Now()
-	for {
-		o, m, err := cmd.step()
-		switch {
-		case err != nil && !isTemporary(err) && ctx.Err() == nil:
-			return nil, err
-		case err != nil:
-			m = move{kind: moveRetry, reason: err.Error(), advice: "Run the command again"}
-			cmd.hangUp()
-		}
-		switch m.kind {
-		case moveFinish:
-			return o, nil
-		case moveRefuse:
-			return nil, Refusal(m.explain())
-		case moveFail:
-			return nil, errors.New(m.explain())
-		case moveChange, moveHandOver:
-			progressAt = time.Now()
-			continue
-		case moveWait:
-			progressAt = time.Now()
-		}
-		c.Waiting(m.reason)
-		if time.Since(progressAt) > progressTimeout || respclient.Sleep(ctx, cmd.chooseInterval()) != nil {
-			return nil, fmt.Errorf("gave up after %s: %s", time.Since(cmd.began).Round(time.Second), m.explain())
-		}
-	}
-}
-
-// isTemporary reports whether another step may succeed. A move also fails if its observation was out of date.
-func isTemporary(err error) bool {
-	return respclient.IsTransient(err) || objectstore.IsTransient(err) ||
-		errors.Is(err, errStandingChanged) || errors.Is(err, objectstore.ErrExists)
-}
-
-// chooseInterval polls quickly for as long as a switchover takes.
-func (c *planRun) chooseInterval() time.Duration {
-	if time.Since(c.began) < switchoverPeriod {
-		return switchoverInterval
-	}
-	return followInterval
-}
-
-// connect checks the store, and opens its archive's storage.
-func (c *planRun) connect() (err error) {
-	if err := c.dial(); err != nil {
-		return err
-	}
-	var o observation
-	if err := c.observeStore(&o); err != nil {
-		return err
-	}
-	if c.needs.archiver && o.report.Location == "" {
-		return Refusal("the store has no archive: start its routers with --archive (DS_ARCHIVE), the same at both sites")
-	}
-	c.tail.store, err = c.OpenStore(o.report.Location)
-	return err
-}
-
-func (c *planRun) dial() (err error) {
-	if c.site != nil {
-		return nil
-	}
-	c.site, err = dialSite(c.ctx, &Config{Router: c.Router, Timeout: c.Timeout})
-	if hasCode(err, "ERR") {
-		return fmt.Errorf("the store has no roles, which need a router of this release or a later one: %w", err)
-	}
-	return err
-}
-
-func (c *planRun) hangUp() {
-	if c.site != nil {
-		_ = c.site.Close()
-		c.site = nil
-	}
-}
-
-// step observes, and makes one move.
-func (c *planRun) step() (*observation, move, error) {
-	o := &observation{elapsed: time.Since(c.began)}
-	c.observeArchive(o)
-	if err := c.dial(); err != nil {
-		return nil, move{}, err
-	}
-	if err := c.observeStore(o); err != nil {
-		return nil, move{}, err
-	}
-	if err := c.observeKeys(o); err != nil {
-		return nil, move{}, err
-	}
-	m := c.plan.chooseMove(o)
-	switch m.kind {
-	case moveChange:
-		return o, m, c.site.changeStanding(m.standing)
-	case moveHandOver:
-		return o, m, c.handOver(m.handover)
-	case moveRefuse:
-		if o.newest != nil && c.tail.poll(c.ctx, time.Now()) == nil && o.isOutdatedBy(c.tail.findNewest()) {
-			return o, move{kind: moveWait, reason: errHandedOver.Error()}, nil
-		}
-	}
-	return o, m, nil
-}
-
-func (c *planRun) handOver(next handover) error {
-	ctx, cancel := context.WithTimeout(c.ctx, pollTimeout)
-	defer cancel()
-	return explainTimeout(c.tail.stored.handOver(ctx, next))
-}
-
-func (c *planRun) observeArchive(o *observation) {
-	began := time.Now()
-	o.archiveErr = c.tail.poll(c.ctx, began)
-	if o.archiveErr == nil {
-		o.newest, c.outageBegan = c.tail.findNewest(), time.Time{}
-		return
-	}
-	if c.outageBegan.IsZero() {
-		c.outageBegan = began
-	}
-	o.outage = time.Since(c.outageBegan)
-}
-
-func (c *planRun) observeStore(o *observation) (err error) {
-	s := c.site
-	if err := s.ask(); err != nil {
-		return err
-	}
-	o.standing, o.final = s.standing(), s.Final
-	if o.settings, err = askSettings(s.Conn); err != nil {
-		return err
-	}
-	replies, err := s.CallAll(new(respclient.Pipeline).Add("DS", "ARCHIVE", "STATUS").Add("TIME"))
-	if err != nil {
-		return err
-	}
-	o.now = parseTime(replies[1])
-	if replies[0].IsNull() {
-		return nil
-	}
-	return json.Unmarshal([]byte(replies[0].Text), &o.report)
-}
-
-func (c *planRun) observeKeys(o *observation) error {
-	if !c.needs.keys || o.role.Follows() {
-		return nil
-	}
-	databases, _, err := c.site.CountDatabases() // with --cluster, clients have only one
-	if err != nil {
-		return err
-	}
-	db, _, err := c.site.FindAnyKey(databases)
-	o.hasKeys = db >= 0
-	return err
 }

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -51,15 +52,37 @@ type modelStore struct {
 	seq      uint64
 	final    uint64
 	draining bool // commands from before a demotion may still write
-	cutOff   bool // from the bucket
+	fault    bucketFault
 	report   health.ArchiveStatus
 	archiver modelArchiver
 }
+
+// requestKinds is a set of the kinds of requests to the bucket.
+type requestKinds int
+
+const (
+	polls requestKinds = 1 << iota
+	listings
+	downloads
+	uploads
+	allRequests = polls | listings | downloads | uploads
+)
+
+// bucketFault is what a site's requests meet.
+type bucketFault struct {
+	kinds requestKinds
+	err   error // errSilent for requests that hang
+	since int64
+}
+
+func (f bucketFault) hits(kinds requestKinds) bool { return f.kinds&kinds != 0 }
 
 // modelArchiver is the state that a kill loses.
 type modelArchiver struct {
 	newest  *header // as last read; nil before that
 	pending func()  // the effect of the duty that it has chosen
+	listed  bool    // polls suffice
+	loading int64   // the segments that it has yet to download before that effect
 	writing bool
 	spool   []spooledCut
 }
@@ -77,6 +100,9 @@ type modelCommand struct {
 	view    *observation // of the archive
 	pending func()
 	result  *move
+
+	listed   bool
+	failedAt int64 // when its handovers began to fail; 0 if the last one has not
 }
 
 func newWorld(t *testing.T, seed int, seen map[string]int) *world {
@@ -122,10 +148,13 @@ func (w *world) change(s *modelStore, from, to standing) {
 	if to.role == roles.Primary && from.role == roles.Applying {
 		w.failf("a standby was promoted in a batch")
 	}
-	if to.role.Follows() && !w.mayForce && !isSubset(s.writes, w.contents[w.findNewest().Point.Segment]) {
+	if to.role.Follows() && !from.role.Follows() && !w.mayForce && !isSubset(s.writes, w.contents[w.findNewest().Point.Segment]) {
 		w.failf("a store with the writes %v became a standby without --discard", s.writes)
 	}
-	s.standing, s.final, s.draining = to, 0, to.role == roles.Demoted
+	s.standing = to
+	if to.role != from.role {
+		s.final, s.draining = 0, to.role == roles.Demoted
+	}
 }
 
 func isSubset(part, all []int) bool {
@@ -158,31 +187,47 @@ func (w *world) stepArchiver(s *modelStore) {
 	if w.lagging == a {
 		return
 	}
-	s.report.Reported, s.report.Error = w.now, ""
+	s.report.Reported, s.report.Error, s.report.StalledMillis = w.now, "", 0
+	needed := polls
+	if !a.listed {
+		needed |= listings
+	}
 	switch {
+	case a.loading > 0 && s.fault.hits(downloads):
+		w.reportFault(s, following)
+	case a.loading > 0:
+		a.loading -= min(a.loading, 4)
 	case a.pending != nil:
 		effect := a.pending
 		a.pending = nil
 		effect()
-	case s.cutOff && a.writing:
+	case s.fault.hits(uploads) && a.writing:
 		s.report.Error = uploading.String() + " failed"
 		w.spoolCut(s)
-	case s.cutOff:
-		s.report.Error = polling.String() + " failed"
 	case a.writing:
 		w.stepWriter(s)
+	case a.newest == nil && s.fault.hits(needed):
+		a.listed = false
+		w.reportFault(s, polling)
 	case a.newest == nil:
-		a.newest = w.findNewest()
+		a.newest, a.listed = w.findNewest(), true
 	default:
 		w.chooseEffect(s, a.newest)
 		a.newest = nil
 	}
 }
 
+func (w *world) reportFault(s *modelStore, failed task) {
+	s.report.StalledMillis = w.now - s.fault.since
+	if s.fault.err != errSilent {
+		s.report.Error = failed.String() + " failed"
+	}
+}
+
 func (w *world) chooseEffect(s *modelStore, newest *header) {
 	a, seen := &s.archiver, s.standing
 	d := chooseDuty(seen, newest, modelLocation, false)
-	s.report.Following = d == dutyWatch || d == dutyCatchUp
+	s.report.Following, s.report.KeepsData = d == dutyWatch || d == dutyCatchUp, seen.awaitsBase
 	switch d {
 	case dutyWrite:
 		s.abandoned = ""
@@ -192,8 +237,12 @@ func (w *world) chooseEffect(s *modelStore, newest *header) {
 		a.pending = func() { w.change(s, seen, seen.toFenced()) }
 	case dutyTakeOffice:
 		a.pending = func() { w.change(s, seen, seen.toPrimary()) }
+	case dutyFollow:
+		w.seen["a former owner has kept its data"]++
+		a.pending = func() { w.change(s, seen, seen.toRole(roles.Applying)) }
 	case dutyCatchUp:
 		if checkHistory(seen, newest) == nil {
+			a.loading = newest.Point.Segment - seen.point.Segment
 			a.pending = func() { w.beginBatch(s, seen, w.headers[newest.Point.Segment]) }
 		}
 	}
@@ -207,7 +256,7 @@ func (w *world) beginBatch(s *modelStore, seen standing, target *header) {
 	begun := s.standing
 	s.archiver.pending = func() {
 		if s.standing == begun {
-			s.standing = standing{store: s.store, role: roles.AtPoint, point: target.Point, source: target.findOwner()}
+			s.standing = standing{store: s.store, role: roles.AtPoint, point: target.Point, source: target.findOwner(), promotions: s.promotions}
 			s.writes = w.contents[target.Segment]
 		}
 	}
@@ -220,7 +269,7 @@ func (w *world) spoolCut(s *modelStore) {
 		return
 	}
 	last := a.spool[len(a.spool)-1].header
-	cut := &changes.Cut{Flags: changes.Complete, Time: w.now, Last: s.seq, Position: s.id[:]}
+	cut := &changes.Cut{Flags: changes.Complete, Time: w.now, Last: s.seq, Position: slices.Clone(s.id[:])}
 	if last.feedPosition() == "" {
 		cut.Flags = changes.Opens | changes.BeginsBase
 	} else if last.NextBase.First != 0 {
@@ -257,7 +306,10 @@ func (w *world) beginCommand(s *modelStore, name string) *modelCommand {
 	case "demote":
 		c.plan = new(demotionPlan)
 	default:
-		c.plan = &promotionPlan{force: option != ""}
+		c.plan = &promotionPlan{id: fmt.Sprint(w.rng.Int()), force: option != ""}
+		if s.role.Follows() && w.findNewest().Segment-s.point.Segment > 20 {
+			w.seen["a lagging standby is to be promoted"]++
+		}
 	}
 	w.logf(s, "dsctl %s", name)
 	w.commands = append(w.commands, c)
@@ -271,17 +323,26 @@ func (w *world) stepCommand(c *modelCommand) {
 	case c.pending != nil:
 		c.pending()
 		c.pending = nil
-	case c.view == nil && s.cutOff:
-		c.view = &observation{archiveErr: objectstore.ErrUnavailable, outage: minOutage}
+	case c.view == nil && (s.fault.hits(polls) || s.fault.hits(listings) && !c.listed):
+		c.listed = false
+		c.view = &observation{archiveErr: s.fault.err, outage: w.measureSince(max(c.began, s.fault.since))}
+		c.view.reachesStorage = !s.fault.hits(polls)
 	case c.view == nil:
-		c.view = &observation{newest: w.findNewest()}
+		c.view, c.listed = &observation{newest: w.findNewest()}, true
+		if c.failedAt != 0 && strings.HasSuffix(c.name, "--force") && s.fault.hits(uploads) {
+			c.view.writeErr, c.view.writeOutage = s.fault.err, w.measureSince(c.failedAt)
+		}
 	default:
 		o := c.view
 		o.standing, o.final, o.report, o.hasKeys = s.standing, s.final, s.report, len(s.writes) > 0
-		o.now, o.elapsed, o.settings.Level = w.now, time.Duration(w.now-c.began)*time.Millisecond, kv.LevelSites //lint:duration is virtual time
+		o.now, o.elapsed, o.settings.Level = w.now, w.measureSince(c.began), kv.LevelSites
 		c.view = nil
 		w.prepareMove(c, o, c.plan.chooseMove(o))
 	}
+}
+
+func (w *world) measureSince(then int64) time.Duration {
+	return time.Duration(w.now-then) * time.Millisecond //lint:duration is virtual time
 }
 
 func (w *world) prepareMove(c *modelCommand, o *observation, m move) {
@@ -297,12 +358,15 @@ func (w *world) prepareMove(c *modelCommand, o *observation, m move) {
 			}
 		}
 		c.pending = arrive
-		if w.rng.IntN(5) == 0 {
+		if s.fault.hits(uploads) {
+			c.pending, c.failedAt = nil, cmp.Or(c.failedAt, w.now)
+		}
+		if w.rng.IntN(5) == 0 && (!s.fault.hits(uploads) || s.fault.err == errSilent && len(w.late) == 0) {
 			c.pending = func() { w.late = append(w.late, arrive) }
 		}
 	case moveFinish, moveRefuse, moveFail:
 		c.pending = func() {
-			if m.kind == moveRefuse && !s.cutOff && o.isOutdatedBy(w.findNewest()) {
+			if m.kind == moveRefuse && !s.fault.hits(polls) && o.isOutdatedBy(w.findNewest()) {
 				return
 			}
 			w.logf(s, "dsctl %s ends with %d %s", c.name, m.kind, m.reason)
@@ -349,7 +413,7 @@ func (w *world) disturb() {
 	if w.mayForce {
 		names = append(names, "start --discard", "promote --force")
 	}
-	switch n := w.rng.IntN(12); {
+	switch n := w.rng.IntN(13); {
 	case n < 8 && len(w.commands) < 4:
 		w.beginCommand(s, names[w.rng.IntN(len(names))])
 	case n < 9 && len(w.commands) > 0:
@@ -357,11 +421,49 @@ func (w *world) disturb() {
 	case n == 9:
 		w.logf(s, "killed")
 		s.archiver, s.final, s.draining = modelArchiver{}, 0, false
+	case n == 10 && (s.fault.kinds != 0 || w.rng.IntN(2) == 0):
+		s.fault = bucketFault{}
 	case n == 10:
-		s.cutOff = !s.cutOff && w.rng.IntN(2) == 0
-		w.logf(s, "cut off: %t", s.cutOff)
+		w.drawFault(s)
+	case n == 11 && w.rng.IntN(2) == 0:
+		w.replaceVolumes(s)
 	default:
 		w.now += int64(w.rng.IntN(raceMillis))
+	}
+}
+
+// drawFault fails all of a site's requests, or one kind.
+func (w *world) drawFault(s *modelStore) {
+	kinds := []requestKinds{allRequests, polls, listings, downloads, uploads}
+	errs := []error{objectstore.ErrUnavailable, errSilent, objectstore.ErrDenied}
+	s.fault = bucketFault{kinds[w.rng.IntN(len(kinds))], errs[w.rng.IntN(len(errs))], w.now}
+	w.logf(s, "requests %04b fail: %v", s.fault.kinds, s.fault.err)
+}
+
+// replaceVolumes restarts a site on a snapshot of another's standby, or on empty volumes with DS_STANDBY. It spares
+// the sites that are about to be promoted, and those whose loss would need --force.
+func (w *world) replaceVolumes(s *modelStore) {
+	source, newest := s, w.findNewest()
+	for _, other := range w.stores {
+		if other != s && other.role.Follows() {
+			source = other
+		}
+	}
+	isNeeded := func(s *modelStore) bool {
+		hasCommand := slices.ContainsFunc(w.commands, func(c *modelCommand) bool { return c.store == s })
+		return hasCommand || len(w.late) > 0 || s.owns(newest)
+	}
+	switch {
+	case isNeeded(s), !s.role.Follows() && !s.isFullyArchived(newest), !s.role.Follows() && newest.isReleased():
+	case source != s && !isNeeded(source):
+		*s = modelStore{standing: source.standing, id: source.id, writes: source.writes, seq: source.seq, report: source.report}
+		w.logf(s, "is a copy")
+		w.seen["a standby is copied"]++
+	default:
+		*s = modelStore{id: kv.ID{byte(w.rng.IntN(256)), 1, byte(w.now), byte(w.now >> 8)}, report: s.report}
+		s.store, s.role = fmt.Sprintf("%x", s.id[:]), roles.Applying
+		w.logf(s, "is empty")
+		w.seen["a site is emptied"]++
 	}
 }
 
@@ -381,7 +483,11 @@ func (w *world) checkSafety() {
 	if w.mayForce {
 		return
 	}
-	for _, s := range w.listPrimaries() {
+	primaries := w.listPrimaries()
+	if len(primaries) > 1 {
+		w.failf("%d stores accept writes", len(primaries))
+	}
+	for _, s := range primaries {
 		if w.findNewest().findOwner() != s.store {
 			w.failf("store %d accepts writes without the archive", s.id[0])
 		}
@@ -408,16 +514,27 @@ func (w *world) settle() {
 	}
 }
 
+// isOrphaned reports whether the archive names a promotion that its store has forgotten. That happens if the store is
+// made a standby while its handover is on the way. It can't be told from a copy then, so the operator must decide.
+func (w *world) isOrphaned() bool {
+	newest := w.findNewest()
+	return newest.isHandover() && !newest.isReleased() && !slices.ContainsFunc(w.stores, func(s *modelStore) bool { return s.owns(newest) })
+}
+
 // checkRecovery heals all faults. Then commands without --force must give one primary, and a switchover must work.
 func (w *world) checkRecovery() {
 	w.commands, w.lagging = nil, nil
 	for _, s := range w.stores {
-		s.cutOff = false
+		s.fault = bucketFault{}
 	}
 	w.settle()
 	if len(w.listPrimaries()) == 0 {
+		command := "promote"
+		if w.isOrphaned() {
+			command = "promote --force"
+		}
 		for _, s := range w.stores {
-			if s.role != roles.Primary && w.runToEnd(s, "promote") {
+			if s.role != roles.Primary && w.runToEnd(s, command) {
 				break
 			}
 		}
@@ -439,6 +556,18 @@ func (w *world) checkRecovery() {
 	}
 	if !isSubset(old.writes, next.writes) {
 		w.failf("the switchover has lost writes")
+	}
+	if old.store == next.store { // the archive has one entry for both, so the old site needs --discard
+		return
+	}
+	w.lagging = &next.archiver
+	hasPoint := w.findNewest().hasOwnPoint()
+	if !w.runToEnd(old, "start") || old.role.Follows() && !hasPoint {
+		w.failf("the old site is %s before the new one has a restore point", old.role)
+	}
+	w.lagging = nil
+	if w.settle(); !old.role.Follows() {
+		w.failf("the old site does not follow")
 	}
 }
 
@@ -462,9 +591,45 @@ func TestSwitchoverModel(t *testing.T) {
 	for _, event := range []string{
 		"a former owner is fenced", "a handover by demote on a demoted store", "a handover by promote on a demoted store",
 		"a handover by promote on a standby store", "a handover by promote --force on a standby store",
+		"a former owner has kept its data", "a standby is copied", "a site is emptied", "a lagging standby is to be promoted",
 	} {
 		if require.IsFullScale(t) && seen[event] < seeds/10 {
 			t.Errorf("%q happened only %d times", event, seen[event])
+		}
+	}
+}
+
+// The primary is cut off, but runs. Whatever fails at the standby, its promotion ends soon. Once the bucket works
+// again, the same command fences the old site.
+func TestForcedPromotionModel(t *testing.T) {
+	t.Parallel()
+	for seed := range require.Seeds(t, 200) {
+		w := newWorld(t, seed, map[string]int{})
+		w.mayForce = true
+		old, next := w.stores[0], w.stores[1]
+		if !w.runToEnd(next, "start --discard") {
+			w.failf("the standby does not start")
+		}
+		for next.role != roles.AtPoint || next.archiver.pending != nil {
+			w.work()
+		}
+		w.lagging = &next.archiver
+		for range w.rng.IntN(3) {
+			w.settle()
+		}
+		w.lagging, old.fault = nil, bucketFault{allRequests, objectstore.ErrUnavailable, w.now}
+		w.drawFault(next)
+		began := w.now
+		isPromoted := w.runToEnd(next, "promote --force") && next.role == roles.Primary
+		if !isPromoted || w.measureSince(began) > progressTimeout {
+			w.failf("promoted: %t, after %s", isPromoted, w.measureSince(began))
+		}
+		old.fault, next.fault = bucketFault{}, bucketFault{}
+		if !w.runToEnd(next, "promote --force") {
+			w.failf("the promotion is not completed")
+		}
+		if w.settle(); old.role == roles.Primary || next.role != roles.Primary || !next.owns(w.findNewest()) {
+			w.failf("the old site is %s, and the new one %s", old.role, next.role)
 		}
 	}
 }

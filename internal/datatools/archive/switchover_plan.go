@@ -21,12 +21,10 @@ const (
 	maxDemotionLagMillis = 5000
 	// maxReportAgeMillis is the age of a report above which the store has no archiver.
 	maxReportAgeMillis = 30_000
-	// raceMillis is the time after a promotion in which that of another standby counts as simultaneous.
-	raceMillis = 10_000
-	// minOutage is how long the archive must have been unreadable for a promotion without it.
-	minOutage = 3 * time.Second
 	// levelDelay is the time that a header may need to show a new format level.
 	levelDelay = 3 * time.Second
+	// noticeDelay is the time in which an archiver reports a new standing, unless it is of release 0.6.1.
+	noticeDelay = 10 * time.Second
 )
 
 // observation is what a command sees.
@@ -35,6 +33,11 @@ type observation struct {
 	archiveErr error
 	outage     time.Duration // for which archiveErr has been set
 	elapsed    time.Duration // since the command began
+
+	// Only a forced promotion has these.
+	reachesStorage bool          // some request has succeeded
+	writeErr       error         // of the last handover
+	writeOutage    time.Duration // for which handovers have failed
 
 	standing
 	settings health.SiteSettings
@@ -131,7 +134,8 @@ func refuseLowLevel() move {
 // startPlan makes a store a standby.
 type startPlan struct {
 	discard, wait bool
-	endedWrites   bool // the plan has demoted the store, so that no key appears after its check
+	endedWrites   bool          // the plan has demoted the store, so that no key appears after its check
+	deferredAt    time.Duration // observation.elapsed when the plan set standing.awaitsBase
 }
 
 func (p *startPlan) chooseMove(o *observation) move {
@@ -147,7 +151,7 @@ func (p *startPlan) chooseMove(o *observation) move {
 	switch {
 	case o.role.Follows() && (o.point.Segment != 0 || sourceErr == nil):
 		return p.awaitFollower(o)
-	case o.newest.findOwner() == o.store:
+	case o.owns(o.newest):
 		return refusef("the archive is this store's own, so it is the primary. Run this at the other site, with the primary's --archive")
 	case o.settings.Level < kv.LevelSites:
 		return refuseLowLevel()
@@ -155,6 +159,8 @@ func (p *startPlan) chooseMove(o *observation) move {
 		return move{kind: moveWait, reason: "the archive may yet show a new format level"}
 	case sourceErr != nil:
 		return refusef("%v", sourceErr)
+	case o.awaitsBase:
+		return p.awaitBase(o)
 	case mayLoseKeys && o.hasKeys:
 		return refusef(`the store has keys that the archive may lack, and a standby would lose them: save them with "dsctl backup", and pass --discard`)
 	case o.lacksArchiver():
@@ -164,8 +170,22 @@ func (p *startPlan) chooseMove(o *observation) move {
 		return changeTo(o.toFenced())
 	case mayLoseKeys && o.final == 0:
 		return move{kind: moveWait, reason: "commands are running"}
+	case o.isFullyArchived(o.newest) && o.newest.lacksOwnersPoint():
+		p.deferredAt = o.elapsed
+		return changeTo(o.toAwaitingBase())
 	}
 	return changeTo(o.toRole(roles.Applying))
+}
+
+// awaitBase is for a former primary that keeps its data for now. Its archiver makes it a standby.
+func (p *startPlan) awaitBase(o *observation) move {
+	switch {
+	case !o.newest.lacksOwnersPoint(), !o.report.KeepsData && o.elapsed-p.deferredAt > noticeDelay:
+		return changeTo(o.toRole(roles.Applying))
+	case p.wait, !o.report.KeepsData:
+		return o.awaitArchiver("the store keeps its data until the new primary has a restore point")
+	}
+	return move{kind: moveFinish}
 }
 
 func (p *startPlan) awaitFollower(o *observation) move {
@@ -204,9 +224,9 @@ func (p *demotionPlan) chooseMove(o *observation) move {
 		return o.awaitArchive().advise("The store is still the primary")
 	case o.isFullyArchived(o.newest):
 		return move{kind: moveFinish}
-	case o.newest.findOwner() != o.store && o.role == roles.Demoted:
+	case !o.owns(o.newest) && o.role == roles.Demoted:
 		return refusef("this store refuses writes already, but it has lost the archive, which may lack its last writes")
-	case o.newest.findOwner() != o.store:
+	case !o.owns(o.newest):
 		return refusef("the archive is that of another store, so it lacks this one's writes")
 	case o.isAppointed(o.newest) && o.role == roles.Demoted, p.sawDemoted && o.role == roles.Primary:
 		return refusef("the store was promoted again meanwhile")
@@ -228,7 +248,7 @@ func (p *demotionPlan) endWrites(o *observation) move {
 	case o.now-o.report.Newest > maxDemotionLagMillis:
 		return o.awaitArchiver("the store stays the primary until the archive has caught up")
 	}
-	return changeTo(o.toRole(roles.Demoted))
+	return changeTo(o.toDemoted(o.newest))
 }
 
 func (p *demotionPlan) release(o *observation) move {
@@ -243,109 +263,6 @@ func (p *demotionPlan) release(o *observation) move {
 		return retryf("the archive lacks the last writes, and the store's archiver reports: %s", o.report.Error).advise(demotionAdvice)
 	}
 	return retryf("the archive lacks the last writes").advise(demotionAdvice)
-}
-
-// promotionPlan appoints a store as the archive's owner. The store's archiver then makes it the primary.
-type promotionPlan struct {
-	force bool
-	first *header // the newest one when the plan first saw the archive
-}
-
-func (p *promotionPlan) chooseMove(o *observation) move {
-	if o.archiveErr != nil {
-		return p.promoteWithoutArchive(o)
-	}
-	if p.first == nil {
-		p.first = o.newest
-	}
-	owner := o.newest.findOwner()
-	switch {
-	case o.role == roles.Primary && (owner == o.store || o.abandoned == o.report.Location):
-		return move{kind: moveFinish}
-	case owner != o.store && owner != "" && p.hasLostRace(o):
-		return refusef("another store was promoted at the same time, and is the primary")
-	case o.role == roles.Primary:
-		return refusef(`this store is no standby of the archive: make it one with "dsctl standby start"`)
-	case o.isAppointed(o.newest) && o.role == roles.Applying:
-		return o.awaitArchiver("the standby is applying the last restore point")
-	case o.isAppointed(o.newest):
-		m := o.awaitArchiver("the store has yet to take over")
-		return retryf("%s", m.reason).advise("The archive names it as the primary: check that this is the router's archive, and run the command again")
-	case o.role == roles.Demoted:
-		return p.takeBack(o)
-	}
-	return p.promoteStandby(o)
-}
-
-// hasLostRace keeps two forced promotions from displacing each other. The previous primary has had no part in one.
-func (p *promotionPlan) hasLostRace(o *observation) bool {
-	latest := &o.newest.Handover
-	age := o.now - latest.At
-	isRecent := -raceMillis < age && age < raceMillis && o.role.Follows() && !o.newest.isPreviousOwner(o.store)
-	return latest.Segment != p.first.Handover.Segment || isRecent
-}
-
-// takeBack undoes a demotion. It needs a handover even before the release, which may be on its way.
-func (p *promotionPlan) takeBack(o *observation) move {
-	isLastOwner := o.newest.findOwner() == o.store || o.newest.isReleased() && o.newest.isPreviousOwner(o.store)
-	if !isLastOwner {
-		return refusef(`another store has owned the archive since, so this one lacks its writes: make it a standby with "dsctl standby start"`)
-	}
-	return move{kind: moveHandOver, handover: handover{At: o.now, Owner: o.store}}
-}
-
-// promoteStandby lets the standby catch up first, so that no primary is fenced for a store that can't replace it.
-func (p *promotionPlan) promoteStandby(o *observation) move {
-	isComplete := o.newest.isReleased() && !o.newest.Handover.Forced
-	goal := o.newest.Point
-	if !o.newest.isReleased() { // a live primary keeps adding points
-		goal = p.first.Point
-	}
-	hasGoal := o.point.Segment != 0 && o.point.Segment >= goal.Segment
-	isStuck := o.role == roles.AtPoint && o.hasFailed(following)
-	historyErr := checkHistory(o.standing, o.newest)
-	switch {
-	case o.newest.Point.Segment == 0:
-		return refusef("the archive has no restore point yet")
-	case !isComplete && !p.force:
-		return refusef(`the primary was not demoted: run "dsctl standby demote" there. If it is gone, pass --force, which loses its writes after %s`, o.newest.Point)
-	case historyErr != nil:
-		return retryf("%v", historyErr)
-	case o.lacksArchiver(), !o.report.Following:
-		return retryf("the standby's archiver does not follow the archive: check the router's --archive and its log")
-	case hasGoal, p.force && isStuck:
-		return move{kind: moveHandOver, handover: handover{At: o.now, Owner: o.store, Forced: !isComplete || !hasGoal}}
-	case isStuck:
-		return retryf("%s", o.report.Error).advise(fmt.Sprint("--force promotes the standby as it is, and loses the writes after ", o.point))
-	}
-	return o.awaitArchiver("the standby is catching up")
-}
-
-// promoteWithoutArchive fences nothing. So for a standby it is not enough that only dsctl lacks access. The archiver
-// of a demoted store fences that again if the archive turns out to be released.
-func (p *promotionPlan) promoteWithoutArchive(o *observation) move {
-	switch {
-	case o.role == roles.Primary && p.force:
-		return move{kind: moveFinish}
-	case o.role == roles.Primary:
-		return o.awaitArchive().advise("This store accepts writes, but the archive's owner is unknown")
-	case !p.force:
-		return o.awaitArchive().advise("Try again when the archive is reachable. With --force, the store is promoted " +
-			"without it: the primary's latest writes are lost, and a running primary keeps accepting writes")
-	case o.role == roles.Applying:
-		return o.awaitArchive().advise("The standby has no whole restore point, so it can't be promoted without the archive")
-	case o.outage < minOutage:
-		return retryf("%v", o.archiveErr)
-	case o.role == roles.Demoted && o.fenced:
-		return o.awaitArchive().advise("Another store has taken over, so this one can't be promoted without the archive")
-	case o.role == roles.Demoted:
-		return changeTo(o.toPrimary())
-	case !o.hasFailed(polling):
-		return retryf("%v", o.archiveErr).advise("The standby reports no such failure, so only dsctl may lack access")
-	}
-	promoted := o.toPrimary()
-	promoted.abandoned = o.report.Location
-	return changeTo(promoted)
 }
 
 // takeOverPlan serves a restore. It fences the owner before the restore, so that no later point appears, and
@@ -368,7 +285,7 @@ func (p *takeOverPlan) chooseMove(o *observation) move {
 	if o.archiveErr != nil {
 		return o.awaitArchive()
 	}
-	isOwner := o.newest.findOwner() == o.store
+	isOwner := o.owns(o.newest)
 	switch {
 	case p.stage == takeOverAppoint && isOwner:
 		return move{kind: moveFinish}

@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	// pollTimeout limits a request for the next segment, so that a storage that hangs is reported.
+	// pollTimeout limits a request for the next segment, so that a storage that hangs is reported. After such a
+	// timeout, stallLimit applies until a poll is quick again.
 	pollTimeout = 5 * time.Second
 	// holeCheckInterval is the silence after which a tail looks for later segments. An idle owner adds one sooner.
 	holeCheckInterval = liveMillis * time.Millisecond
@@ -26,6 +27,8 @@ type tail struct {
 
 	stored  *Archive  // nil until the archive has been read
 	checkAt time.Time // of the next look for a hole
+
+	isSlow bool // a request has exceeded pollTimeout
 
 	failure  error // of the last poll, after which the archive is listed again
 	pause    time.Duration
@@ -53,11 +56,13 @@ func (t *tail) poll(ctx context.Context, now time.Time) error {
 		return t.failure
 	}
 	t.close()
+	began := time.Now()
 	if t.failure != nil || t.stored == nil {
 		t.failure = t.reopen(ctx, now)
 	} else {
 		t.failure = t.extend(ctx, now)
 	}
+	t.isSlow = errors.Is(t.failure, errSilent) || t.isSlow && time.Since(began) >= pollTimeout
 	if t.failure == nil {
 		t.pause = 0
 		return nil
@@ -69,7 +74,7 @@ func (t *tail) poll(ctx context.Context, now time.Time) error {
 
 // reopen lists the archive, which also finds its end beyond a hole.
 func (t *tail) reopen(ctx context.Context, now time.Time) error {
-	if err := checkAccess(ctx, t.store); err != nil {
+	if err := t.checkAccess(ctx); err != nil {
 		return err
 	}
 	stored, err := Open(ctx, t.store)
@@ -81,18 +86,35 @@ func (t *tail) reopen(ctx context.Context, now time.Time) error {
 	return stored.tailDefect
 }
 
-// checkAccess fails within pollTimeout if the storage is unavailable. Open would wait for it much longer.
-func checkAccess(ctx context.Context, store objectstore.Store) error {
-	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+func (t *tail) limitRequest(ctx context.Context) (context.Context, context.CancelFunc) {
+	if t.isSlow {
+		return context.WithTimeout(ctx, stallLimit)
+	}
+	return context.WithTimeout(ctx, pollTimeout)
+}
+
+// checkAccess fails soon if the storage is unavailable. Open would wait for it much longer. It reads an object that
+// never exists, because a listing is slow if it begins at the delete markers that retention has left.
+func (t *tail) checkAccess(ctx context.Context) error {
+	ctx, cancel := t.limitRequest(ctx)
 	defer cancel()
-	_, err := Exists(ctx, store)
+	r, err := t.store.Read(ctx, segmentName(0), 0, 1)
+	if err == nil {
+		return r.Close()
+	}
+	if errors.Is(err, objectstore.ErrNotFound) {
+		return nil
+	}
 	return explainTimeout(err)
 }
 
-// explainTimeout turns the end of pollTimeout into a transient failure.
+// errSilent is a transient failure.
+var errSilent = fmt.Errorf("%w: it does not respond in time", objectstore.ErrUnavailable)
+
+// explainTimeout turns the end of a time limit into errSilent.
 func explainTimeout(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("%w for %s: %v", objectstore.ErrUnavailable, pollTimeout, err)
+		return fmt.Errorf("%w: %v", errSilent, err)
 	}
 	return err
 }
@@ -117,7 +139,7 @@ func (t *tail) extend(ctx context.Context, now time.Time) error {
 }
 
 func (t *tail) fetchNext(ctx context.Context) *download {
-	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	ctx, cancel := t.limitRequest(ctx)
 	defer cancel()
 	return t.stored.download(ctx, t.stored.newest.Segment+1)
 }

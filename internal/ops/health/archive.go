@@ -35,6 +35,12 @@ type Archive struct {
 	// and Error says why a standby does not advance. Released means that its last owner was demoted.
 	Following bool `json:"following,omitempty"`
 	Released  bool `json:"released,omitempty"`
+	// AwaitsPoint means that the owner has no restore point since its promotion. KeepsData means that this store is the
+	// former owner, and becomes a standby once there is one.
+	AwaitsPoint bool `json:"awaits_point,omitempty"`
+	KeepsData   bool `json:"keeps_data,omitempty"`
+	// StalledMillis is how long a following archiver has waited for the storage without any progress.
+	StalledMillis int64 `json:"stalled_ms,omitempty"`
 
 	// These are zero while they are unknown.
 	Bytes      int64             `json:"bytes,omitempty"`       // of all segments

@@ -26,14 +26,22 @@ func (s *ArchiveStatus) isInherited(a *Archive, now int64) bool {
 
 // addPromotion reports that the writes since a promotion are in no restore point yet.
 func (r *Report) addPromotion(s *ArchiveStatus) {
-	if s.Promoted == 0 || s.Late || s.Failed {
+	if s.Promoted == 0 && !s.AwaitsPoint || s.Late || s.Failed {
 		return
 	}
 	const say = "The archive has no restore point since the promotion"
-	const risk = "Until its new base is complete, this store's writes are neither backed up nor sent to a standby."
+	const risk = "Until it has one, which usually needs a copy of all keys, this store's writes are neither backed up nor sent to a standby."
 	if s.Error != "" {
 		r.Add(Problem{CodeArchiveNeedsBase, Needy, say, risk + " The archiver reports: " + s.describeError()})
 		return
 	}
 	r.Add(Problem{CodeArchiveNeedsBase, Healing, say, risk})
+}
+
+// warnOfUnprotectedWrites is addPromotion for the other sites.
+func (r *Report) warnOfUnprotectedWrites(s *ArchiveStatus) {
+	if s.Following && s.AwaitsPoint {
+		r.Warn(CodeArchiveNeedsBase, "The primary has no restore point since its promotion",
+			"If it is lost before it has one, so are all its writes since then.")
+	}
 }

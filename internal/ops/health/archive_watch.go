@@ -131,7 +131,11 @@ func (w *ArchiveWatch) TakeRow(now int64) (row string, due bool) {
 // AddArchive adds the status of the archive to the report, with its problems and warnings. s may be nil.
 func (r *Report) AddArchive(s *ArchiveStatus) {
 	r.Archive = s
-	if s == nil || s.ReadOnly {
+	if s == nil {
+		return
+	}
+	if s.ReadOnly {
+		r.warnOfUnprotectedWrites(s)
 		return
 	}
 	r.addArchiveSpace(&s.Archive)

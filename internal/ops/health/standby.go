@@ -168,6 +168,9 @@ func (f *standbyFacts) describeDemotion() (StandbyState, *Problem) {
 	case f.archive.Released:
 		state = StandbyReleased
 		next = "No site accepts writes. Run \"dsctl standby promote\" on the standby, or here to undo the demotion."
+	case f.archive.KeepsData:
+		state, say = StandbyReplaced, "This store is about to become the standby"
+		next = "It keeps its data until the new primary has a restore point, and then loads that."
 	case f.archive.Following:
 		state, say = StandbyReplaced, "Another site is the primary"
 		next = "Its data is outdated, so point the clients at the primary. " +

@@ -26,12 +26,14 @@ type site struct {
 	env     []string         // for its dsctl
 	process *testbed.Program // nil unless it is one container
 	db      *redis.Client
+
+	binaries testbed.Binaries // of its dsctl
 }
 
 func newSite(t *testing.T, address string, env []string) *site {
 	db := redis.NewClient(&redis.Options{Addr: address, MaxRetries: -1, ReadTimeout: waitTimeout})
 	t.Cleanup(func() { db.Close() })
-	return &site{t: t, address: address, env: env, db: db}
+	return &site{t: t, address: address, env: env, db: db, binaries: binaries}
 }
 
 // startSite starts the store of one container.
@@ -69,7 +71,7 @@ func (s *site) start() {
 }
 
 func (s *site) prepareDsctl(line string) *exec.Cmd {
-	cmd := exec.CommandContext(s.t.Context(), binaries.Dsctl, append([]string{"--addr", s.address}, strings.Fields(line)...)...)
+	cmd := exec.CommandContext(s.t.Context(), s.binaries.Dsctl, append([]string{"--addr", s.address}, strings.Fields(line)...)...)
 	cmd.Env = append([]string{"DS_TIMEOUT=" + waitTimeout.String()}, s.env...)
 	return cmd
 }

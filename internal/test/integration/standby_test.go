@@ -212,7 +212,10 @@ func TestRolesWithoutTheBucket(t *testing.T) {
 
 	bucket.SetFault(nil)
 	old.setArchived("resumed")
-	require.Success(t)(next.process.WaitForLog(t.Context(), "new prefix"))
+	next.awaitStatus(0, "not fenced")
+	next.expect(0, "The old site refuses writes", "standby promote --force")
+	old.awaitStatus(1, "demoted")
+	next.setArchived("fenced")
 }
 
 // The archive is lost with the primary, and the promoted standby begins another at the same location.

@@ -45,8 +45,9 @@
 // # Handovers
 //
 // A handover is an empty segment that names the next owner, or releases the archive (handover.go). Later
-// headers repeat it. The next owner has its own versions, so it begins a base, and earlier points stay. An
-// owner that undoes its demotion continues from its last point instead.
+// headers repeat it. The next owner begins a base, and earlier points stay: a cut has one expiry clock and one flush
+// version for each database, and the new owner's would hide or misdate the records of the former one. An owner that
+// undoes its demotion continues from its last point instead.
 //
 //   - The newest header and the store's standing decide what an archiver does (duty.go), and what a command
 //     does (switchover_plan.go, promotion_plan.go). Both are pure, and switchover_model_test.go interleaves them.
@@ -69,8 +70,6 @@
 //
 // # Rejected alternatives
 //
-//   - A new owner that continues without a base. A standby's flushes and expiry clock are its own, and it has no
-//     feed that is held from its last point, so a missed difference would reach every later point unnoticed.
 //   - A release by the archiver in place of dsctl. It could arrive long after an operator has undone the
 //     demotion during an outage of the bucket.
 //   - A request that waits for a cut, in place of polling. It would need exceptions in shutdown, the slow log

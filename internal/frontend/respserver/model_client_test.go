@@ -60,6 +60,8 @@ type modelClient struct {
 	heldAt   int  // length of the log when the client was gone and its next command held; -1 = that never happened
 	detached bool
 
+	lingersUntil time.Time // a stop must not close its socket earlier, unless its input has ended
+
 	turns turnCounts
 	jobs  []modelDelivery
 }
@@ -245,7 +247,7 @@ func (k *modelClient) listDueCommands(log string) []modelCommand {
 	hungUp := k.ending == halfCloses || k.ending == closes
 	firstBlocking := slices.IndexFunc(k.script, func(c modelCommand) bool { return c.blocks })
 	switch {
-	case k.harmed, k.stopped && k.socket.broken: // input after a stop may reset the connection
+	case k.harmed, k.stopped && k.socket.broken: // input after the linger may reset the connection
 		return nil
 	case k.stopped || hungUp && k.wasHeld:
 		return k.script[:1+slices.IndexFunc(k.script, func(c modelCommand) bool { return c.logLength == len(log) })]

@@ -36,6 +36,7 @@ const (
 	readThrottled   = "the request budget stops a read"
 	goneWhileHeld   = "a client is gone while its command is held"
 	closeLingers    = "a closing connection waits for the kernel"
+	stopLingers     = "a stopped connection waits for its client's close"
 	writeDelegated  = "a loop writes the replies of another's step"
 	inputGranted    = "a command that has arrived gets a grant"
 	inputLoaded     = "input is read from the disk"
@@ -52,7 +53,7 @@ const (
 )
 
 var rareStates = []string{
-	staleRead, hangUpAwaited, readThrottled, goneWhileHeld, closeLingers, writeDelegated,
+	staleRead, hangUpAwaited, readThrottled, goneWhileHeld, closeLingers, stopLingers, writeDelegated,
 	inputGranted, inputLoaded, inputStuck, endSpooled, pipelineSpooled, repliesSpooled, tlsSpooled, jobSpooled,
 	multiSpooled, multiStuck, execThrottled, permitDelayed,
 }
@@ -248,7 +249,7 @@ func (m *model) run() {
 			m.host.advanceClock(spool.Delay)
 		case len(events) > 0:
 			events[m.rand.IntN(len(events))]()
-		case !m.passTime() && !m.tickReceipts() && !m.reapLingering() && !m.outlastSlowUpload():
+		case !m.passTime() && !m.tickReceipts() && !m.reapLingering() && !m.outlastLinger() && !m.outlastSlowUpload():
 			m.checkOutcomes()
 			return
 		}
@@ -319,8 +320,7 @@ func (m *model) disturb() {
 		k.harmed = true
 		k.conn.close(reasonIdle)
 	case n == 2 && m.seed%3 == 0:
-		k.stopped = true
-		k.conn.stop()
+		m.stopClient(k)
 	case n < 6 && m.seed%5 == 0:
 		m.limitRaised = true
 		m.server.ShareMemory(int64(m.pick(1<<18, 1<<20, 1<<30)), int64(m.pick(-1<<20, 0, 1<<20)))
@@ -362,6 +362,40 @@ func (m *model) reapLingering() bool {
 	})
 }
 
+// outlastLinger lets the timers of the stopped connections expire, and reports whether there were any.
+func (m *model) outlastLinger() bool {
+	lingers := slices.ContainsFunc(m.clients, func(k *modelClient) bool {
+		return !k.detached && k.conn.getLinger() == lingerRunning
+	})
+	if lingers {
+		m.host.advanceClock(LingerTimeout)
+	}
+	return lingers
+}
+
+func (c *Conn) getLinger() lingerState {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.mu.linger
+}
+
+// stopClient is a planned stop of one connection.
+func (m *model) stopClient(k *modelClient) {
+	if !k.stopped && !k.conn.mu.finished {
+		k.lingersUntil = time.Now().Add(LingerTimeout)
+	}
+	k.stopped = true
+	k.conn.stop()
+}
+
+// checkLinger requires that a stop closes no socket early whose client may still send.
+func (m *model) checkLinger(k *modelClient) {
+	mayStillSend := !k.harmed && !k.conn.collectFacts().inputEnded
+	if k.detached && mayStillSend && time.Now().Before(k.lingersUntil) {
+		m.fail(k, "the stop has closed its socket %v early", time.Until(k.lingersUntil))
+	}
+}
+
 func (m *model) noteRead(s *fakeSocket) {
 	f := m.clients[s.fd-firstFD].conn.collectFacts()
 	if actions[f.next()] != netpoll.Read {
@@ -382,6 +416,7 @@ func (m *model) observe() {
 		if s := k.conn.mu.session; s.Quitting() && !k.hasQuit {
 			k.hasQuit, k.wasHeld = true, s.State().Paused && m.server.pause.checks.Load() != 0
 		}
+		m.checkLinger(k)
 		if k.detached {
 			continue
 		}
@@ -466,6 +501,8 @@ func (m *model) checkWait(k *modelClient) {
 	}
 	if lingers := f.closing && c.isOutboxDone() && !f.sent; lingers && !k.socket.sentFIN {
 		m.fail(k, "its client will not learn that the replies have ended")
+	} else if lingers && c.getLinger() == lingerRunning {
+		m.reached[stopLingers]++
 	} else if lingers {
 		m.reached[closeLingers]++
 	}

@@ -394,3 +394,25 @@ func TestPlannedDemotionHoldsPopsOnlyWhileItLasts(t *testing.T) {
 	require.Eventually(t, "the worker is dismissed", func() bool { return s.ConnCount() == 1 })
 	require.Equal(t, s.connections()[0].isStopPlanned(), false)
 }
+
+// Neither the time of the linger nor the close that ends it shows that the worker has read its job.
+func TestLingerConfirmsNoJob(t *testing.T) {
+	for _, closes := range []bool{false, true} {
+		s, e := startPort(t, withJobQueue)
+		worker := dial(t, s)
+		worker.expect("LPUSH q j", ":1")
+		c := popJob(e, worker)
+		e.release()
+		flushAll(map[Replies]bool{c: true})
+		c.stop()
+		require.Eventually(t, "the linger", func() bool { return c.getLinger() >= lingerRunning })
+		if closes {
+			require.NoError(t, netpoll.TCPConnOf(worker.conn).CloseWrite())
+		}
+		for range 2 { // the first tick would start the window
+			s.tickReceipts([]*Conn{c}, s.Settings().RedeliverMillis)
+		}
+		require.Eventually(t, "the worker's connection has ended", func() bool { return s.ConnCount() == 0 })
+		require.Equal(t, e.confirmedJobs.Load(), 0)
+	}
+}

@@ -197,6 +197,8 @@ func (r *Router) proxy(conn net.Conn, to raftnode.ProxyConn, leader int) {
 	})
 	_ = copyStream(output, to)
 	awaitReceived(output, inputEnded)
+	resetProxy(to) // at once, because the leader would take a later end for a receipt: see awaitReceipts
+	linger(conn, inputEnded)
 }
 
 // copyStream is io.Copy with a small buffer that is replaced by a large one only while data streams.

@@ -3,8 +3,11 @@ package failover
 import (
 	"errors"
 	"io"
+	"net"
+	"os"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/frontend/respserver"
 	"github.com/distributedstorage/ds/internal/router/raftnode"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
@@ -78,6 +81,20 @@ func awaitReceived(output *clientOutput, inputEnded <-chan struct{}) {
 			return
 		case <-time.After(receivedPoll):
 		}
+	}
+}
+
+// linger half-closes a client's connection, and drops its input until the client closes too, for at most
+// respserver.LingerTimeout. The follower can't tell why the leader has closed, so it always does this.
+func linger(conn net.Conn, inputEnded <-chan struct{}) {
+	if tcp := netpoll.TCPConnOf(conn); tcp != nil {
+		_ = tcp.CloseWrite()
+	}
+	defer time.AfterFunc(respserver.LingerTimeout, func() { conn.Close() }).Stop()
+	<-inputEnded
+	for err := os.ErrDeadlineExceeded; errors.Is(err, os.ErrDeadlineExceeded); { // each drain interrupts the read
+		_ = conn.SetReadDeadline(time.Time{})
+		err = copyStream(io.Discard, conn)
 	}
 }
 

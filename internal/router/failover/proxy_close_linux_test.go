@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/frontend/respserver"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
@@ -134,4 +135,41 @@ func TestInputIsDroppedWhileTheClientReadsItsLastReplies(t *testing.T) {
 		require.ErrorIs(t, err, errNotReading)
 		require.Equal(t, leader.String(), "QUIT\r\n")
 	})
+}
+
+// A busy client sends further commands before it reads. If one of them fails, it drops the unread replies. A drain
+// may come before the leader's close, when this router stops, or after it, when the leader has changed.
+//
+//test:timing
+func TestBusyClientOfAFollowerReadsItsLastReply(t *testing.T) {
+	for _, drainsFirst := range []bool{false, true} {
+		rig := startProxy(t)
+		drain := func() {
+			rig.follower.mu.Lock()
+			defer rig.follower.mu.Unlock()
+			rig.follower.drainProxiedLocked(-1, stopDrain)
+		}
+		require.Success(t)(io.WriteString(rig.client, "?"))
+		require.Success(t)(rig.leader.Read(make([]byte, 1)))
+		if drainsFirst {
+			drain()
+		}
+		require.Success(t)(io.WriteString(rig.leader, "+OK\r\n"))
+		began := time.Now()
+		require.NoError(t, rig.leader.CloseWrite())
+		require.Success(t)(io.Copy(io.Discard, rig.leader))
+		require.Equal(t, rig.ended.Load(), false) // the leader does not wait for the linger
+		for range 10 {
+			<-time.After(3 * time.Millisecond)
+			drain()
+			require.Success(t)(io.WriteString(rig.client, "PING\r\n"))
+		}
+		replies, err := io.ReadAll(rig.client)
+		require.NoError(t, err)
+		require.Equal(t, string(replies), "+OK\r\n")
+		require.Eventually(t, "the end of the proxy, although the client never closes", rig.ended.Load)
+		if took := time.Since(began); took < respserver.LingerTimeout || took > 2*respserver.LingerTimeout {
+			t.Errorf("the proxy ended after %v", took)
+		}
+	}
 }

@@ -64,6 +64,26 @@ func TestDemotedStoreTurnsSubscribersAway(t *testing.T) {
 	require.Equal(t, r.s.Closing(), true)
 }
 
+func TestSwitchoverDelaysOnlyCommandsOnData(t *testing.T) {
+	const demoted = CheckReplica | CheckDemoted
+	for lines, waits := range map[string]bool{
+		"GET k": true, "SET k v": true, "FLUSHALL": true, "WATCH k": true, "MULTI | SET k v": true, "MULTI | EXEC": true,
+		"EVAL return 0": true, "PUBLISH c m": true, "SUBSCRIBE c": true, "BLPOP k 0": true,
+		"SCAN 0": true, "KEYS *": true, "DBSIZE": true, "RANDOMKEY": true, "CLUSTER COUNTKEYSINSLOT 0": true,
+		"FT.SEARCH i *": true, "FT.INFO i": true,
+		"PING": false, "INFO replication": false, "ROLE": false, "HELLO 3": false, "SELECT 1": false, "QUIT": false,
+		"DS ROUTERS": false, "NONSENSE": false, "CLIENT SETNAME dsctl | GET k": false,
+	} {
+		r := newRig(nil)
+		r.setRole(status.Demoted, demoted|CheckSwitchover)
+		if early := r.callLines(lines); r.s.State().Paused != waits || strings.Contains(early, "READONLY") {
+			t.Errorf("%s: got %q; it should wait: %t", lines, early, waits)
+		}
+		r.setRole(status.Demoted, demoted)
+		require.Equal(t, r.s.Runnable(), waits)
+	}
+}
+
 func TestPauseDelaysOnlyTheStartOfABatch(t *testing.T) {
 	r := newRig(nil)
 	r.setRole(status.Applying, CheckReplica|CheckPauseWrites)

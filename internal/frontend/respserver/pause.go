@@ -9,7 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/resp"
 )
 
-// pause is the state of CLIENT PAUSE, and of the pause that SHUTDOWN SAVE needs.
+// pause is the state of CLIENT PAUSE, and of the pauses that the router needs itself.
 type pause struct {
 	checks atomic.Uint32 // resp.Checks
 	mu     struct {
@@ -18,6 +18,7 @@ type pause struct {
 		timer       *time.Timer
 		asked, held resp.Checks // by CLIENT PAUSE, and by holdWrites
 		awaiting    resp.Checks // by AwaitArchiver
+		switchover  switchoverWait
 	}
 }
 
@@ -73,8 +74,14 @@ func (s *Server) holdWrites(holds bool) {
 
 // applyPauseLocked wakes all clients, also when a pause starts: it may hold a command that an earlier one held.
 func (s *Server) applyPauseLocked() {
-	s.pause.checks.Store(uint32(s.pause.mu.asked | s.pause.mu.held | s.pause.mu.awaiting))
+	p := &s.pause
+	p.checks.Store(uint32(p.mu.asked | p.mu.held | p.mu.awaiting | p.mu.switchover.checks()))
 	s.wakeAll()
+}
+
+// pausesWrites reports whether writes wait, and will run afterwards. A switchover refuses them in the end.
+func (s *Server) pausesWrites() bool {
+	return resp.Checks(s.pause.checks.Load())&resp.CheckPauseWrites != 0
 }
 
 func (s *Server) wakeAll() {

@@ -387,6 +387,7 @@ func TestPlannedDemotionHoldsPopsOnlyWhileItLasts(t *testing.T) {
 	admin.send("DS STANDBY DEMOTE place\r\n")
 	<-demoting
 	worker := dial(t, s)
+	worker.expect("CLIENT SETNAME dsctl", "+OK") // or the switchover would hold all its commands
 	worker.expect("LPUSH q j\r\nRPOP q", ":1")
 	require.Eventually(t, "the pop is held", func() bool { return s.connections()[1].describe(0).Paused })
 	finish()

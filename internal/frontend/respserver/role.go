@@ -23,10 +23,17 @@ var roleChecks = [...]resp.Checks{
 
 // recordRole follows each step, under the engine's lock.
 func (s *Server) recordRole(role status.Role) {
-	wasPrimary := s.lastRole == status.Primary
+	wasPrimary, isPrimary := s.lastRole == status.Primary, role == status.Primary
 	s.lastRole = role
-	if !wasPrimary || role == status.Primary {
+	if wasPrimary == isPrimary {
 		return
+	}
+	if isPrimary {
+		s.endSwitchoverWait()
+		return
+	}
+	if role == status.Demoted {
+		s.startSwitchoverWait()
 	}
 	// A change of the libraries that has seen the former role must end before the last cut.
 	s.scripts.Lock()
@@ -58,7 +65,7 @@ func (h *host) SubmitAfterReceipts(in step.Input) {
 		defer s.helpers.Done()
 		s.receipts.demotions.Add(1)
 		s.awaitReceipts(s.connections, s.done)
-		s.cfg.Submit([]step.Input{in})
+		s.submitDemotion(in)
 		s.receipts.demotions.Add(-1)
 		s.endHeldPops(s.connections())
 	}()

@@ -4,15 +4,12 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/coord/status"
+	"github.com/distributedstorage/ds/internal/frontend/resp"
 	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
-const (
-	// toolName is the name of dsctl's connections, which include the archiver's.
-	toolName = "dsctl"
-	// redirectDelay lets the other routers learn of a demotion, so that their Sentinel ports send no client back.
-	redirectDelay = time.Second
-)
+// redirectDelay lets the other routers learn of a demotion, so that their Sentinel ports send no client back.
+const redirectDelay = time.Second
 
 // isLoading returns INFO's field loading.
 func (s *Server) isLoading() bool { return s.loading.Load() || s.Standby().IsLoading() }
@@ -45,7 +42,7 @@ func (s *Server) redirectClients() {
 	}
 	now := s.unixSeconds()
 	for _, c := range s.connections() {
-		if s.Role() != status.Primary && c.describe(now).Name != toolName {
+		if s.Role() != status.Primary && c.describe(now).Name != resp.ToolName {
 			c.stopFor(reasonDemoted)
 		}
 	}

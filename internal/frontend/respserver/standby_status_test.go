@@ -3,6 +3,7 @@ package respserver
 import (
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
@@ -34,11 +35,13 @@ func TestDemotionClosesTheClientsOfASentinel(t *testing.T) {
 	}
 }
 
-// startPortWithRoles starts a primary with the job queue q. setRole acts like a step of the core.
-func startPortWithRoles(t *testing.T) (s *Server, setRole func(status.Role)) {
+// startPortWithRoles starts a primary with the job queue q. setRole acts like a step of the core. After a demotion,
+// commands on data wait for the given time.
+func startPortWithRoles(t *testing.T, wait time.Duration) (s *Server, setRole func(status.Role)) {
 	var role atomic.Uint32
 	s, _ = startPort(t, func(c *Config) {
 		c.Settings.Redeliver, c.Submit = []string{"q"}, c.Engine.(*mapEngine).Submit
+		c.switchoverTimeout = wait
 		c.Role = func() health.RoleState { return health.RoleState{Role: status.Role(role.Load())} }
 	})
 	return s, func(to status.Role) {
@@ -47,9 +50,10 @@ func startPortWithRoles(t *testing.T) (s *Server, setRole func(status.Role)) {
 	}
 }
 
+const readOnly = "-READONLY You can't write against a read only replica."
+
 func TestOnlyAPrimaryAdmitsWrites(t *testing.T) {
-	const readOnly = "-READONLY You can't write against a read only replica."
-	s, setRole := startPortWithRoles(t)
+	s, setRole := startPortWithRoles(t, 0)
 	for role, published := range map[status.Role]string{
 		status.AtPoint: ":0", status.Applying: ":0", status.Demoted: readOnly,
 	} {
@@ -62,7 +66,7 @@ func TestOnlyAPrimaryAdmitsWrites(t *testing.T) {
 }
 
 func TestEveryDemotionDismissesWorkersAndSubscribers(t *testing.T) {
-	s, setRole := startPortWithRoles(t)
+	s, setRole := startPortWithRoles(t, 0)
 	reader := dial(t, s)
 	for range 2 {
 		setRole(status.Primary)

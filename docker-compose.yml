@@ -92,6 +92,7 @@ services:
       - DS_MAX_VALUE
       - DS_NOTIFY_KEYSPACE_EVENTS
       - DS_NUMBER_OF_SERVERS
+      - DS_OTHER_SITE
       - DS_PAGE_CACHE
       - DS_PROTECTED_MODE
       - DS_QUEUE_METRICS

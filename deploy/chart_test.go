@@ -301,6 +301,7 @@ func TestChartValuesForOperations(t *testing.T) {
 			"Job/ds-scale-in-check spec":                           "name:DS_SCALE_IN_CHECK value:true",
 			"Secret/ds-password metadata.annotations":              "helm.sh/hook:pre-install,pre-upgrade ",
 		},
+		"sentinel.otherSite=west:6379": {router: "name:DS_OTHER_SITE value:west:6379"},
 		"recoverFrom=ds-router-0": {
 			"StatefulSet/ds-router spec": "ordinals:map[start:0] podManagementPolicy:Parallel replicas:1 ",
 			router:                       "env:[map[name:DS_ADOPT value:true] map[name:DS_ALONE value:true] map[name:DS_ANNOUNCE value:ds-router-0.shop.svc]",

@@ -43,6 +43,8 @@ service:
 sentinel:
   enabled: true
   masterName: mymaster
+  # With a standby site: the HOST[:PORT] at which clients reach the other site. It is named while it is the primary.
+  otherSite: ""
 
 # Both lists hold peers, as in the `from` of a NetworkPolicy. An empty list admits none.
 networkPolicy:

@@ -52,6 +52,10 @@ func (c *Config) SentinelConfig(plain, tls, own net.Addr, certificates *certs.Re
 		MaxConns:  func() int { return sentinelLimit(c.MaxClients, config.MaxClientsByFileLimit()-clientFiles()) },
 		DownAfter: time.Duration(c.FailoverMillis) * time.Millisecond,
 	}
+	if other := c.OtherSite; other.Host != "" {
+		ports := topology.Ports{Plain: portOf(plain), TLS: portOf(tls)}
+		cfg.OtherSite = &topology.Router{Host: other.Host, Ports: ports.MoveTo(other.Port)}
+	}
 	if certificates != nil {
 		cfg.TLS = certificates.Config()
 	}
@@ -82,7 +86,7 @@ func (p *frontend) startSentinel(clients *respserver.Server) error {
 	if err == nil {
 		cfg := p.cfg.SentinelConfig(clients.Addr(), clients.TLSAddr(), port.Addr(), p.certs, clients.ConnCount)
 		cfg.Leader = func() (int, <-chan struct{}) { return 0, p.role.load().changed }
-		cfg.Role, cfg.Level = p.role.getName, p.getLevel
+		cfg.Role, cfg.Standby, cfg.Level = p.role.getName, clients.Standby, p.getLevel
 		port.Serve(cfg)
 		p.sentinel.Store(port)
 	}

@@ -12,6 +12,7 @@ do not restart when `servers` changes.
 {{- end -}}
 {{- if .Values.sentinel.enabled -}}
   {{- $settings = merge $settings (dict "sentinel" ":26379" "sentinel-name" .Values.sentinel.masterName) -}}
+  {{- with .Values.sentinel.otherSite }}{{ $_ = set $settings "other-site" . }}{{ end -}}
   {{- $_ = set $ports "sentinel" 26379 -}}
 {{- end -}}
 {{- $settings = merge $settings (include "ds.archiveSettings" . | fromYaml) -}}

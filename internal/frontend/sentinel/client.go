@@ -14,7 +14,7 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/topology"
 )
 
-// electionWait is how long a query waits while no leader is known. Then the connection is closed, which makes
+// electionWait is how long a query or HELLO waits while no leader is known. Then the connection is closed, which makes
 // every library ask the next sentinel. Some would take an error or a null as final.
 const electionWait = 400 * time.Millisecond
 
@@ -25,11 +25,12 @@ type client struct {
 	socket     net.Conn
 	ended      chan struct{} // closed with the connection
 	active     atomic.Int64  // time of the latest command, in Unix nanoseconds
-	subscriber atomic.Bool   // the client has subscribed, so publishLeaders runs
+	subscriber atomic.Bool   // the client has subscribed, so publishMasters runs
 
 	// These are set before the first command.
-	conn  net.Conn // socket, or the TLS layer above it
-	nodes []topology.Node
+	conn      net.Conn // socket, or the TLS layer above it
+	nodes     []topology.Node
+	otherSite topology.Node // if there is a Config.OtherSite
 
 	mu struct {
 		sync.Mutex
@@ -48,6 +49,9 @@ func (c *client) serve() {
 	}
 	local, _, _ := net.SplitHostPort(conn.LocalAddr().String())
 	c.conn, c.nodes = conn, topology.Nodes(c.server.cfg.Routers, local, usesTLS)
+	if other := c.server.cfg.OtherSite; other != nil {
+		c.otherSite = topology.Nodes([]topology.Router{*other}, local, usesTLS)[0]
+	}
 	for in := bufio.NewReaderSize(conn, maxLine); ; {
 		argv, err := readCommand(in)
 		if errors.Is(err, errProtocol) {
@@ -66,6 +70,9 @@ func (c *client) execute(argv []string) bool {
 	if name == "sentinel" && len(args) > 0 {
 		reply := c.query(args)
 		return reply != nil && c.send(reply)
+	}
+	if name == "hello" && c.awaitLeader() < 0 { // Lettuce asks only the first sentinel that completes its handshake
+		return false
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -37,9 +37,8 @@ func (c *client) changeSubscriptionsLocked(name string, args []string) bool {
 		args = slices.Clone(*list)
 	}
 	if adds && !c.subscriber.Swap(true) {
-		leader, latest, changed := c.server.watchLeader() // before the reply, so that no later change is missed
-		isPrimary := c.server.isPrimary()
-		c.server.tasks.Go(func() { c.publishLeaders(leader, latest, isPrimary, changed) })
+		view := c.server.watchMaster() // before the reply, so that no later change is missed
+		c.server.tasks.Go(func() { c.publishMasters(view) })
 	}
 	for _, channel := range args {
 		*list = slices.DeleteFunc(*list, func(s string) bool { return s == channel })
@@ -62,61 +61,64 @@ func (c *client) changeSubscriptionsLocked(name string, args []string) bool {
 // promptLookupLocked makes a new subscriber ask for the leader, once. It may have missed a failover, and
 // Lettuce asks only after an event. Rejected: +switch-master, on which ioredis drops its connection.
 func (c *client) promptLookupLocked() {
-	if _, latest, _ := c.server.watchLeader(); !c.mu.prompted {
-		c.mu.prompted = c.publishLocked("+reset-master", c.masterEvent(latest))
+	if view := c.server.watchMaster(); !c.mu.prompted {
+		c.mu.prompted = c.publishLocked("+reset-master", c.masterEvent(view.latest))
 	}
 }
 
 // masterEvent returns the message of an event that concerns the master.
-func (c *client) masterEvent(leader int) string {
-	return fmt.Sprintf("master %s %s %d", c.server.cfg.Name, c.nodes[leader].Host, c.nodes[leader].Port)
+func (c *client) masterEvent(master int) string {
+	n := c.getNode(master)
+	return fmt.Sprintf("master %s %s %d", c.server.cfg.Name, n.Host, n.Port)
 }
 
-// publishLeaders sends the events for each new leader and for a promotion, until the connection ends. The
-// arguments are the results of watchLeader and isPrimary at the time of the subscription.
-func (c *client) publishLeaders(leader, previous int, wasPrimary bool, changed <-chan struct{}) {
-	informed := leader >= 0 && wasPrimary // otherwise the client may have another master from another sentinel
+// publishMasters sends the events for each new master, until the connection ends. view is from the time of the
+// subscription.
+func (c *client) publishMasters(view masterView) {
+	cfg, previous := &c.server.cfg, view.latest
+	informed := view.master != noMaster // otherwise the client may have another master from another sentinel
 	var timeout, due <-chan time.Time
 	for {
-		if limit := c.server.cfg.LeaderlessLimit; leader >= 0 {
+		if view.leader >= 0 {
 			timeout = nil
-		} else if timeout == nil && limit > 0 {
-			timeout = time.After(limit)
+		} else if timeout == nil && cfg.LeaderlessLimit > 0 {
+			timeout = time.After(cfg.LeaderlessLimit)
 		}
 		select {
-		case <-changed:
+		case <-view.leaderChanged:
+		case <-view.siteChanged:
 		case <-due:
-			c.publishSwitch(previous, leader)
-			previous, informed, due = leader, true, nil
+			c.publishSwitch(previous, view.master)
+			previous, informed, due = view.master, true, nil
 		case <-timeout:
 			c.socket.Close()
 			return
 		case <-c.ended:
 			return
 		}
-		leader, _, changed = c.server.watchLeader()
-		isPrimary := c.server.isPrimary()
-		if wasPrimary && !isPrimary { // only the other site's sentinels will know the next master
+		wasPrimary := view.isPrimary
+		view = c.server.watchMaster()
+		isDemoted := wasPrimary && !view.isPrimary
+		if isDemoted && cfg.OtherSite == nil { // only the other site's sentinels will know the next master
 			c.socket.Close()
 			return
 		}
-		wasPrimary = isPrimary
-		if leader < 0 || !isPrimary {
+		if view.master == noMaster {
 			due = nil
-		} else if due == nil && (leader != previous || !informed) {
-			informed, due = false, time.After(c.server.cfg.SwitchDelay)
+		} else if due == nil && (view.master != previous || !informed) {
+			informed, due = false, time.After(cfg.SwitchDelay)
 		}
 	}
 }
 
-// publishSwitch sends the events of one failover.
-func (c *client) publishSwitch(previous, leader int) {
-	name, from, to := c.server.cfg.Name, c.nodes[previous], c.nodes[leader]
+// publishSwitch sends the events of one failover or switchover.
+func (c *client) publishSwitch(previous, master int) {
+	name, from, to := c.server.cfg.Name, c.getNode(previous), c.getNode(master)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.publishLocked("+switch-master", fmt.Sprintf("%s %s %d %s %d", name, from.Host, from.Port, to.Host, to.Port))
 	// node-redis does not subscribe to +switch-master, but asks again after this event.
-	c.publishLocked("-odown", c.masterEvent(leader))
+	c.publishLocked("-odown", c.masterEvent(master))
 }
 
 // publishLocked sends a message once for each subscription that matches the channel.

@@ -50,21 +50,22 @@ func (c *client) query(args []string) any {
 		}
 	}
 	// The lists need a leader too: an isolated router would make clients drop the two sentinels that work.
-	switch leader := c.awaitLeader(); {
+	leader := c.awaitLeader()
+	switch master, _ := c.server.chooseMaster(leader); {
 	case leader < 0:
 		return nil
 	case name == "sentinels":
 		return c.describeSentinels()
 	case name == "replicas", name == "slaves":
 		return c.describeReplicas(leader)
-	case !c.server.isPrimary():
+	case master == noMaster:
 		return nil
 	case name == "get-master-addr-by-name":
-		return []any{c.nodes[leader].Host, strconv.Itoa(c.nodes[leader].Port)}
+		return []any{c.getNode(master).Host, strconv.Itoa(c.getNode(master).Port)}
 	case name == "master":
-		return c.describeMaster(leader)
+		return c.describeMaster(master)
 	default:
-		return []any{c.describeMaster(leader)}
+		return []any{c.describeMaster(master)}
 	}
 }
 
@@ -92,8 +93,8 @@ func (c *client) describeInstance(name string, n topology.Node, port int, flags 
 	}
 }
 
-func (c *client) describeMaster(leader int) mapReply {
-	n := c.nodes[leader]
+func (c *client) describeMaster(master int) mapReply {
+	n := c.getNode(master)
 	return append(c.describeInstance(c.server.cfg.Name, n, n.Port, "master"),
 		"info-refresh", "0", "role-reported", "master", "role-reported-time", "0", "config-epoch", "0", "num-slaves", "0",
 		"num-other-sentinels", strconv.Itoa(len(c.nodes)-1), "quorum", strconv.Itoa(c.quorum()),
@@ -134,9 +135,9 @@ func (c *client) checkQuorum() any {
 // info returns the reply to INFO, which has the sections server and sentinel.
 func (c *client) info(wanted []string) string {
 	cfg := &c.server.cfg
-	leader, latest, _ := c.server.watchLeader()
-	status := "ok"
-	if leader < 0 || !c.server.isPrimary() {
+	view := c.server.watchMaster()
+	status, latest := "ok", c.getNode(view.latest)
+	if view.master == noMaster {
 		status = "odown"
 	}
 	var sections []string
@@ -151,6 +152,6 @@ func (c *client) info(wanted []string) string {
 	add("server", "# Server\nredis_version:%s\nredis_mode:sentinel\nrun_id:%s\ntcp_port:%d\n", c.reportedVersion(), self.ID, self.SentinelPort)
 	add("sentinel", "# Sentinel\nsentinel_masters:1\nsentinel_tilt:0\nsentinel_tilt_since_seconds:-1\nsentinel_running_scripts:0\n"+
 		"sentinel_scripts_queue_length:0\nsentinel_simulate_failure_flags:0\nmaster0:name=%s,status=%s,address=%s:%d,slaves=0,sentinels=%d\n",
-		cfg.Name, status, c.nodes[latest].Host, c.nodes[latest].Port, len(c.nodes))
+		cfg.Name, status, latest.Host, latest.Port, len(c.nodes))
 	return strings.Join(sections, "\r\n")
 }

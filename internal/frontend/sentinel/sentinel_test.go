@@ -26,6 +26,7 @@ type rig struct {
 	mu      sync.Mutex
 	leader  int
 	role    health.Role
+	state   health.StandbyState
 	changed chan struct{}
 	next    chan int // a leader that is elected right after the port has asked
 }
@@ -41,6 +42,7 @@ func newRig(t *testing.T, adjust func(*Config)) *rig {
 		Level:   func() kv.FormatLevel { return kv.NewestLevel },
 		Routers: []topology.Router{{Host: "a", Ports: own}, {Host: "b", Ports: own.MoveTo(6380)}, {Host: "c", Ports: own.MoveTo(6381)}},
 	}
+	cfg.Standby = r.getStandby
 	if adjust != nil {
 		adjust(&cfg)
 	}
@@ -130,6 +132,17 @@ func TestWithoutLeaderQueriesWaitAndThenDisconnect(t *testing.T) {
 	if waited := time.Since(asked); waited < electionWait {
 		t.Errorf("disconnected after %v, want at least %v", waited, electionWait)
 	}
+}
+
+// Lettuce asks only the first sentinel that completes its handshake.
+func TestWithoutLeaderTheHandshakeFails(t *testing.T) {
+	r := newRig(t, nil)
+	r.elect(-1)
+	c := r.dial(nil)
+	c.expect("HELLO 3", "")
+	c.expectClosed()
+	r.next <- 1
+	r.dial(nil).expect("HELLO 3", "%6|")
 }
 
 func TestSubscribersLearnEachNewLeader(t *testing.T) {

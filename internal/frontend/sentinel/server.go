@@ -32,6 +32,10 @@ type Config struct {
 	Leader func() (leader int, changed <-chan struct{})
 	// Role returns the store's role. Leader's channel is also closed when that changes.
 	Role func() health.Role
+	// OtherSite is named as the master while this store is not the primary, and another one is; nil = none is named.
+	OtherSite *topology.Router
+	// Standby returns the store's status, or nil if it is the primary or that is unknown. Only OtherSite needs it.
+	Standby func() *health.Standby
 	// Level returns the store's format level, which determines the reported version.
 	Level func() kv.FormatLevel
 	// IsDown reports whether another router is unreachable. It is not called for a single router.
@@ -54,6 +58,7 @@ type Server struct {
 	cfg      Config
 	listener net.Listener
 	tasks    sync.WaitGroup
+	done     chan struct{} // closed with the port
 
 	mu struct {
 		sync.Mutex
@@ -61,6 +66,9 @@ type Server struct {
 		lastID     int
 		lastLeader int // the latest leader that a client has learned of
 		closed     bool
+
+		otherIsPrimary bool          // see watchOtherSite
+		siteChanged    chan struct{} // closed when that changes
 	}
 }
 
@@ -70,8 +78,8 @@ func Listen(address string) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the Sentinel port can't be opened: %w; choose another --sentinel", err)
 	}
-	s := &Server{listener: l}
-	s.mu.clients = map[*client]struct{}{}
+	s := &Server{listener: l, done: make(chan struct{})}
+	s.mu.clients, s.mu.siteChanged = map[*client]struct{}{}, make(chan struct{})
 	return s, nil
 }
 
@@ -86,6 +94,9 @@ func (s *Server) Addr() net.Addr {
 // Serve starts to accept clients, and returns at once.
 func (s *Server) Serve(cfg Config) {
 	s.cfg = cfg
+	if cfg.OtherSite != nil {
+		s.tasks.Go(s.watchOtherSite)
+	}
 	s.tasks.Go(func() {
 		for {
 			conn, err := s.listener.Accept()
@@ -108,6 +119,9 @@ func (s *Server) Close() {
 	}
 	s.listener.Close()
 	s.mu.Lock()
+	if !s.mu.closed {
+		close(s.done)
+	}
 	s.mu.closed = true
 	for c := range s.mu.clients {
 		c.socket.Close()

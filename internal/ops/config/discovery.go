@@ -20,9 +20,11 @@ type Discovery struct {
 	// Announce has the address at which clients reach each router. It is empty for a single router that
 	// announces the address that a client has connected to.
 	Announce []Announced
+	// OtherSite is the address at which clients reach the other of two sites. Its Host is empty if there is none.
+	OtherSite Announced
 }
 
-// Announced is an element of --announce.
+// Announced is an element of --announce, or the value of --other-site.
 type Announced struct {
 	Host string
 	Port int // 0 = the router's own client port
@@ -68,12 +70,29 @@ func (r *Router) resolveDiscovery(f *validator) {
 	if err := CheckSentinelName(r.SentinelName); err != nil {
 		f.add("sentinel-name", "%v", err)
 	}
+	r.resolveOtherSite(f)
 	if r.Sentinel == "" && !r.Cluster {
 		if f.text["announce"] != "" {
 			f.warn("announce", "has no effect without --sentinel or --cluster")
 		}
 	} else if r.Announce = f.announced(r.Routers); !slices.Contains(f.invalid, "announce") {
 		r.checkAnnouncedPorts(f)
+	}
+}
+
+func (r *Router) resolveOtherSite(f *validator) {
+	text := f.text["other-site"]
+	if text == "" {
+		return
+	}
+	switch a, err := ParseAnnounced(text); {
+	case err != nil:
+		f.add("other-site", "%v", err)
+	case r.Sentinel == "":
+		f.warn("other-site", "has no effect without --sentinel")
+	default:
+		r.OtherSite = a
+		r.checkMovedPort(f, "other-site", a, r.TLSPort)
 	}
 }
 
@@ -109,11 +128,16 @@ func (r *Router) checkAnnouncedPorts(f *validator) {
 			return
 		}
 		seen = append(seen, a)
-		for _, address := range []string{r.Sentinel, r.TLSPort} {
-			own, _ := splitAddress(address)
-			if port := own + a.Port - main; own != 0 && main != 0 && (port < 1 || port > math.MaxUint16) {
-				f.add("announce", "%s would announce port %d as %d, because all ports keep their distance from the client port", a, own, port)
-			}
-		}
+		r.checkMovedPort(f, "announce", a, r.Sentinel)
+		r.checkMovedPort(f, "announce", a, r.TLSPort)
+	}
+}
+
+// checkMovedPort checks that the port of a listen address stays valid if the client port is announced as in a.
+func (r *Router) checkMovedPort(f *validator, flag string, a Announced, address string) {
+	main, _ := splitAddress(cmp.Or(r.Clients, r.TLSPort))
+	own, _ := splitAddress(address)
+	if port := own + cmp.Or(a.Port, main) - main; own != 0 && main != 0 && (port < 1 || port > math.MaxUint16) {
+		f.add(flag, "%s would announce port %d as %d, because all ports keep their distance from the client port", a, own, port)
 	}
 }

@@ -27,6 +27,7 @@ func TestAnnounce(t *testing.T) {
 		"--sentinel=6379":                                 "is also the address of --clients",
 		"--sentinel=yes":                                  "is not an address",
 		"--sentinel-name=a,b":                             "is not a name",
+		"--sentinel=26379 --other-site=a,b":               "is not an address that clients can connect to",
 		"--cluster --announce=0.0.0.0":                    "is not an address that clients can connect to",
 		"--cluster --announce=:6379":                      "is not an address that clients can connect to",
 		"--cluster --announce=redis://a":                  "is not an address that clients can connect to",
@@ -38,5 +39,19 @@ func TestAnnounce(t *testing.T) {
 	} {
 		_, err := router(t, strings.Fields(flags)...)
 		wantErrors(t, err, []string{want})
+	}
+}
+
+func TestOtherSite(t *testing.T) {
+	for flags, want := range map[string]Announced{
+		"--sentinel=26379":                         {},
+		"--other-site=west":                        {}, // it has no effect
+		"--sentinel=26379 --other-site=west":       {Host: "west"},
+		"--sentinel=26379 --other-site=west:50000": {Host: "west", Port: 50000}, // its Sentinel port is not announced
+	} {
+		r, err := router(t, strings.Fields(flags)...)
+		if err != nil || r.OtherSite != want {
+			t.Errorf("%s: got %v, %v; want %v", flags, r.OtherSite, err, want)
+		}
 	}
 }

@@ -23,8 +23,12 @@ type archivedSite struct {
 	sentinels []string
 }
 
-// startArchivedSite starts a store whose routers have the same ports at consecutive loopback addresses.
 func startArchivedSite(t *testing.T, routers int, archive string) *archivedSite {
+	return defineArchivedSite(t, routers, archive).start(t)
+}
+
+// defineArchivedSite defines a store whose routers have the same ports at consecutive loopback addresses.
+func defineArchivedSite(t *testing.T, routers int, archive string) *archivedSite {
 	s := &archivedSite{Processes: defineStore(t, testbed.Config{Routers: routers, Servers: 2, Flags: []string{"--archive", archive}})}
 	clients, sentinel := testbed.FreePort().Port(), testbed.FreePort().Port()
 	var nodes []string
@@ -37,6 +41,10 @@ func startArchivedSite(t *testing.T, routers int, archive string) *archivedSite 
 		router.Args = append(router.Args, "--sentinel", s.sentinels[n], "--announce", strings.Join(nodes, ","))
 	}
 	s.Direct = nodes[0]
+	return s
+}
+
+func (s *archivedSite) start(t *testing.T) *archivedSite {
 	require.NoError(t, s.Start(t.Context()))
 	s.db = redis.NewClient(&redis.Options{Addr: s.Direct})
 	t.Cleanup(func() { s.db.Close() })
@@ -105,10 +113,20 @@ func startProgram(t *testing.T, binary string, args ...string) {
 	})
 }
 
+// startSitesProxy runs the manual's HAProxy before two sites, and returns its address.
+func startSitesProxy(t *testing.T, a, b *archivedSite) string {
+	proxy := testbed.FreePort().String()
+	addresses := strings.NewReplacer("bind :6379", "bind "+proxy, "site-a:6379", a.Direct, "site-b:6379", b.Direct)
+	config := addresses.Replace(string(readExample(t, "docs/examples/haproxy-sites.cfg")))
+	startProgram(t, difftest.Need(t, "haproxy", "haproxy"), "-db", "-f", require.WriteTempFile(t, config))
+	return proxy
+}
+
 // TestClientsFollowASwitchover moves from one router to three, and back.
 func TestClientsFollowASwitchover(t *testing.T) {
 	t.Parallel()
-	haproxy, archive := difftest.Need(t, "haproxy", "haproxy"), t.TempDir()
+	difftest.Need(t, "haproxy", "haproxy")
+	archive := t.TempDir()
 	a := startArchivedSite(t, 1, archive)
 	require.NoError(t, a.db.Set(t.Context(), "greeting", "hello", 0).Err())
 	a.awaitStatus(t, "newest point", true)
@@ -117,9 +135,7 @@ func TestClientsFollowASwitchover(t *testing.T) {
 	b.awaitStatus(t, "role: standby · lag ", true)
 
 	sentinels := append(b.sentinels, a.sentinels...) // the standby's come first
-	proxy := testbed.FreePort().String()
-	addresses := strings.NewReplacer("bind :6379", "bind "+proxy, "site-a:6379", a.Direct, "site-b:6379", b.Direct)
-	startProgram(t, haproxy, "-db", "-f", require.WriteTempFile(t, addresses.Replace(string(readExample(t, "docs/examples/haproxy-sites.cfg")))))
+	proxy := startSitesProxy(t, a, b)
 	startProgram(t, "/usr/bin/python3", append([]string{"testdata/switchover.py"}, sentinels...)...)
 	keepIncrementing(t, redis.NewClient(&redis.Options{Addr: proxy}), "haproxy")
 	keepIncrementing(t, redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: sentinels}), "go-redis")

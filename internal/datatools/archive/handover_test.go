@@ -293,6 +293,18 @@ func TestPlansRefuse(t *testing.T) {
 			o.standing, o.newest = standby, o.newest.followWithHandover(handover{})
 			o.point.Segment, o.report.Error = point.Segment-1, following.String()
 		}, "--force promotes the standby as it is"},
+		{&promotionPlan{force: true}, func(o *observation) {
+			o.standing = standby.toUnfenced(modelLocation, o.now)
+			o.source = "a third"
+		}, "no standby of that archive"},
+		{&promotionPlan{force: true}, func(o *observation) {
+			o.standing = standby.toUnfenced(modelLocation, o.now-1)
+			o.newest = o.newest.followWithHandover(handover{At: o.now, Owner: "a third"})
+		}, "has been promoted since"},
+		{&promotionPlan{force: true}, func(o *observation) {
+			unreachable(o)
+			o.standing, o.archiveErr = standby.toUnfenced(modelLocation, o.now), errSilent
+		}, "does not respond in time"},
 		{&takeOverPlan{}, func(o *observation) { o.standing = standby }, "refuses writes"},
 		{&takeOverPlan{stage: takeOverAppoint, release: new(header)}, func(*observation) {}, "during the restore"},
 		{&takeOverPlan{}, func(o *observation) { o.hasKeys = true }, "not empty"},
@@ -307,4 +319,46 @@ func TestPlansRefuse(t *testing.T) {
 			t.Errorf("%T chooses %+v, want %q", c.plan, m, c.want)
 		}
 	}
+}
+
+// observeDemotion returns the observation of a store that was promoted once, and is demoted but owns the archive.
+func observeDemotion() *observation {
+	point := Mark{Segment: 5, At: scriptStart}
+	o := &observation{now: scriptStart, newest: &header{Mark: point, Point: point}}
+	o.newest.Handover = handover{Segment: 2, Owner: "own", Promotion: "first"}
+	o.standing = standing{store: "own"}.toDemoted(o.newest)
+	o.report.Location, o.report.Reported = modelLocation, o.now
+	return o
+}
+
+func TestForcedCallOffOnAnUnwritableArchive(t *testing.T) {
+	o := observeDemotion()
+	o.writeErr, o.writeOutage = objectstore.ErrDenied, minOutage
+	require.Equal(t, (&promotionPlan{id: "next", force: true}).chooseMove(o).standing, o.toPrimary())
+
+	o.newest = o.newest.followWithHandover(handover{}) // a standby could now be promoted without --force
+	require.Equal(t, (&promotionPlan{id: "next", force: true}).chooseMove(o).kind, moveFail)
+}
+
+func TestCallOffAfterADemotionByTheLastRelease(t *testing.T) {
+	for _, isReleased := range []bool{false, true} {
+		o, p := observeDemotion(), &promotionPlan{id: "next"}
+		o.promotions = ""
+		if isReleased {
+			o.newest = o.newest.followWithHandover(handover{})
+		}
+		o.standing = p.chooseMove(o).standing
+		require.Equal(t, p.chooseMove(o).kind, moveHandOver)
+	}
+}
+
+// Only the command's listing stalls.
+func TestForcedPromotionLetsAHealthyStandbyCatchUp(t *testing.T) {
+	o := &observation{now: scriptStart, archiveErr: errSilent, outage: stallLimit, reachesStorage: true}
+	o.standing = standing{store: "own", role: roles.AtPoint, point: Mark{Segment: 5, At: scriptStart - 1}}
+	o.report.Location, o.report.Reported, o.report.Newest = modelLocation, o.now, o.now
+	p := &promotionPlan{force: true}
+	require.Equal(t, p.chooseMove(o).kind, moveWait)
+	o.point.At = o.now
+	require.Equal(t, p.chooseMove(o).standing.role, roles.Primary)
 }

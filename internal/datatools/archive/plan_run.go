@@ -163,6 +163,9 @@ func (c *planRun) step() (*observation, move, error) {
 	return o, m, nil
 }
 
+// errSegmentTaken is a transient failure of a handover. A slow site may meet it each time.
+var errSegmentTaken = fmt.Errorf("%w: another site's segment has arrived before the handover", objectstore.ErrUnavailable)
+
 // handOver gives a second attempt more time, since the storage may be slow.
 func (c *planRun) handOver(next handover) error {
 	limit := stallLimit - pollTimeout
@@ -174,7 +177,7 @@ func (c *planRun) handOver(next handover) error {
 	end := &Archive{store: c.storage, newest: c.tail.findNewest()}
 	err := callUntilDone(ctx, func() error { return end.handOver(ctx, next) })
 	if c.writeErr = explainTimeout(err); errors.Is(err, objectstore.ErrExists) {
-		c.writeErr = nil
+		c.writeErr = errSegmentTaken
 		return err
 	}
 	return c.writeErr

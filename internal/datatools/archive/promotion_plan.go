@@ -27,10 +27,12 @@ type promotionPlan struct {
 	first     *header       // the newest one when the plan first saw the archive
 	workedAt  time.Duration // observation.elapsed when the archiver last reported no error, or had another point
 	lastPoint Mark
+	goalAt    int64 // the newest point that the archiver knew when the plan first failed to read the archive
 }
 
 func (p *promotionPlan) chooseMove(o *observation) move {
-	if o.report.Error == "" || o.point != p.lastPoint {
+	// The error of a poll outlasts the download that follows it. StalledMillis covers the storage.
+	if o.report.Error == "" || o.hasFailed(polling) || o.point != p.lastPoint {
 		p.workedAt, p.lastPoint = o.elapsed, o.point
 	}
 	if o.archiveErr != nil {
@@ -39,16 +41,17 @@ func (p *promotionPlan) chooseMove(o *observation) move {
 	if p.first == nil {
 		p.first = o.newest
 	}
-	own := o.standing
-	if o.newest.Handover.Promotion == p.id { // an archiver of release 0.6.1 drops the ID from the standing
-		own = own.withPromotion(p.id)
-	}
+	own := p.identify(o)
 	isUnfenced := o.role == roles.Primary && o.abandoned == o.report.Location
 	switch {
 	case o.role == roles.Primary && own.owns(o.newest), isUnfenced && !p.force:
 		return move{kind: moveFinish}
 	case !own.owns(o.newest) && o.newest.findOwner() != "" && p.hasLostRace(o):
 		return refusef("another store was promoted at the same time, and is the primary")
+	case isUnfenced && !o.sharesHistory(o.newest):
+		return refusef("this store was no standby of that archive, so it fences nothing there: check the location")
+	case isUnfenced && o.isReplaced(o.newest, o.report.Location):
+		return refusef("another store has been promoted since, and is the primary")
 	case isUnfenced:
 		return p.appoint(o, handover{Forced: true})
 	case o.role == roles.Primary:
@@ -59,6 +62,14 @@ func (p *promotionPlan) chooseMove(o *observation) move {
 		return p.takeBack(o)
 	}
 	return p.promoteStandby(o)
+}
+
+// identify returns the store's standing. An archiver of release 0.6.1 drops this promotion's ID from it.
+func (p *promotionPlan) identify(o *observation) standing {
+	if o.newest.Handover.Promotion == p.id {
+		return o.withPromotion(p.id)
+	}
+	return o.standing
 }
 
 // hasLostRace keeps two forced promotions from displacing each other. The previous primary has had no part in one.
@@ -82,10 +93,15 @@ func (p *promotionPlan) appoint(o *observation, next handover) move {
 		return move{kind: moveFinish}
 	case o.role == roles.Applying && (isUnwritable || !o.hasPromotion(p.id)):
 		return o.awaitArchiver("the standby is applying a restore point")
+	case isUnwritable && o.role == roles.Demoted && o.owns(o.newest):
+		return changeTo(o.toPrimary())
+	case isUnwritable && o.role == roles.Demoted && o.newest.isReleased(): // a standby would miss its further writes
+		return move{kind: moveFail, reason: o.writeErr.Error(), advice: "The archive is released, and can't record that this store " +
+			"takes it back. Try again later, or promote the standby with --force: it has all writes"}
 	case isUnwritable:
 		return changeTo(o.toUnfenced(o.report.Location, o.now))
 	case !o.hasPromotion(p.id):
-		return changeTo(o.withPromotion(p.id))
+		return changeTo(o.recallPromotion(o.newest).withPromotion(p.id))
 	}
 	next.At, next.Owner, next.Promotion = o.now, o.store, p.id
 	return move{kind: moveHandOver, handover: next}
@@ -157,7 +173,12 @@ func (p *promotionPlan) promoteWithoutArchive(o *observation) move {
 	mayBeSlow := errors.Is(o.archiveErr, errSilent) && o.outage < stallLimit
 	failsInPart := o.reachesStorage && (objectstore.IsTransient(o.archiveErr) || errors.Is(o.archiveErr, objectstore.ErrDenied))
 	isStorageAtFault := o.hasFailed(polling) || o.report.StalledMillis >= minOutage.Milliseconds() || failsInPart
+	p.goalAt = cmp.Or(p.goalAt, o.report.Newest)
+	isCatchingUp := o.role.Follows() && o.point.At < p.goalAt && o.report.Error == "" && !o.lacksArchiver() &&
+		o.report.StalledMillis < stallLimit.Milliseconds()
 	switch {
+	case o.role == roles.Primary && p.force && mayBeSlow && o.abandoned == o.report.Location:
+		return retryf("%v", o.archiveErr)
 	case o.role == roles.Primary && p.force:
 		return move{kind: moveFinish}
 	case o.role == roles.Primary:
@@ -165,6 +186,8 @@ func (p *promotionPlan) promoteWithoutArchive(o *observation) move {
 	case !p.force:
 		return o.awaitArchive().advise("Try again when the archive is reachable. With --force, the store is promoted " +
 			"without it: the primary's latest writes are lost, and a running primary keeps accepting writes")
+	case isCatchingUp && failsInPart:
+		return o.awaitArchiver("the standby is catching up")
 	case o.role == roles.Applying && o.point.Segment != 0: // the batch is downloaded, so it may well end
 		return retryf("%v", o.archiveErr).advise(needsPoint)
 	case o.role == roles.Applying:

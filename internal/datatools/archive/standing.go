@@ -47,7 +47,7 @@ func (s standing) toPrimary() standing {
 func (s standing) toUnfenced(location string, now int64) standing {
 	promoted := s.toPrimary()
 	promoted.abandoned, promoted.abandonedAt = location, now
-	promoted.promotions = cmp.Or(s.promotions, noPromotion)
+	promoted.source, promoted.promotions = s.source, cmp.Or(s.promotions, noPromotion)
 	return promoted
 }
 
@@ -85,6 +85,19 @@ func (s standing) withPromotion(id string) standing {
 	return s
 }
 
+// recallPromotion restores the ID under which a demoted store has owned the archive, which release 0.6.1 drops.
+func (s standing) recallPromotion(newest *header) standing {
+	former, isFormer := newest.findFormer(s.store)
+	switch {
+	case s.promotions != "" || s.role != roles.Demoted:
+	case newest.findOwner() == s.store:
+		return s.withPromotion(cmp.Or(newest.Handover.Promotion, noPromotion))
+	case isFormer:
+		return s.withPromotion(cmp.Or(former.Promotion, noPromotion))
+	}
+	return s
+}
+
 func (s standing) hasPromotion(id string) bool {
 	return slices.Contains(strings.Fields(s.promotions), id)
 }
@@ -117,6 +130,14 @@ func (s standing) isPreviousOwner(newest *header) bool {
 func (s standing) isFullyArchived(newest *header) bool {
 	former, _ := newest.findFormer(s.store)
 	return s.role == roles.Demoted && !s.fenced && former.Demoted && s.isNamed(former.Store, former.Promotion)
+}
+
+// sharesHistory reports whether the archive has been that of the store, or of the one whose data it has.
+func (s standing) sharesHistory(newest *header) bool {
+	return slices.ContainsFunc([]string{s.store, s.source}, func(store string) bool {
+		_, isFormer := newest.findFormer(store)
+		return store != "" && (isFormer || newest.findOwner() == store)
+	})
 }
 
 // isReplaced reports whether an archive at a location, which the store does not own, has passed from it to another.

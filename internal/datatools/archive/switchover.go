@@ -80,8 +80,13 @@ func (c *Control) Promote(ctx context.Context, force bool) (SiteStatus, error) {
 	}
 	status := o.describe()
 	status.Point = o.point.At
-	status.Unfenced = o.newest == nil || o.newest.findOwner() != o.store
-	status.Forced = o.abandoned == o.report.Location || !status.Unfenced && (o.point.Segment != 0 || o.newest.Handover.Promotion == p.id) && o.newest.Handover.Forced
+	status.Unfenced = o.newest == nil || !p.identify(o).owns(o.newest)
+	status.Forced = o.abandoned == o.report.Location
+	if !status.Unfenced {
+		latest := &o.newest.Handover
+		hasReplacedOwner := o.point.Segment != 0 || p.identify(o).hasPromotion(latest.Promotion)
+		status.Forced = status.Forced || hasReplacedOwner && latest.Forced
+	}
 	if p.first != nil {
 		status.Warnings = o.settings.ListLacking(p.first.Settings)
 	}

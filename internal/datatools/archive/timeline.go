@@ -92,7 +92,7 @@ func (a *Archive) ListRestarts(ctx context.Context) (points []Mark) {
 		var err error
 		if h, err = a.readHeader(ctx, h.Base.First-1); err != nil || h.Base.First < a.first {
 			break
-		} else if h.hasOwnPoint() && !h.isPoint() { // a new owner begins with a base too
+		} else if h.Point.Segment > h.findSeriesStart() && !h.isPoint() { // a new owner begins with a base too
 			points = append(points, h.Point)
 		}
 	}

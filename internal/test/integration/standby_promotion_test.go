@@ -73,9 +73,10 @@ func TestForcedPromotionNeedsNothingOfTheBucket(t *testing.T) {
 // A standby on a snapshot of another's volume has the same ID.
 func TestCopiedStandbyIsNotPromotedToo(t *testing.T) {
 	t.Parallel()
-	location := t.TempDir()
-	old := startPrimary(t, location, nil)
-	next, twin := startStandby(t, location, nil), startSite(t, location, nil)
+	bucket := s3test.Start(t)
+	location := bucket.URL("twins")
+	old := startPrimary(t, location, bucket.Env())
+	next, twin := startStandby(t, location, bucket.Env()), startSite(t, location, bucket.Env())
 	require.NoError(t, next.process.Stop())
 	require.NoError(t, twin.process.Stop())
 	require.NoError(t, os.RemoveAll(twin.process.Dir))
@@ -88,6 +89,11 @@ func TestCopiedStandbyIsNotPromotedToo(t *testing.T) {
 	require.NoError(t, next.set("later"))
 	twin.awaitKey("later")
 	require.ErrorContains(t, twin.set("refused"), "READONLY")
+
+	next.process.Kill()
+	bucket.SetFault(failIf(isUpload, s3test.Refuse(http.StatusForbidden, "AccessDenied")))
+	require.Eventually(t, "the end of the race of promotions", func() bool { return twin.prepareDsctl("standby promote --force").Run() == nil })
+	twin.expect(0, "nothing is fenced", "standby promote")
 }
 
 func TestCalledOffSwitchoverNeedsNoBase(t *testing.T) {

@@ -10,7 +10,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/distributedstorage/ds/internal/test/load"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/s3test"
 )
@@ -68,6 +70,49 @@ func TestForcedPromotionNeedsNothingOfTheBucket(t *testing.T) {
 			bucket.SetFault(nil)
 		})
 	}
+}
+
+// respondLate takes longer than a poll of the archive may at first.
+func respondLate(w http.ResponseWriter, r *http.Request, backend http.Handler) {
+	const latency = 6 * time.Second //lint:duration the length of a fault
+	if load.Sleep(r.Context(), latency) {
+		backend.ServeHTTP(w, r)
+	}
+}
+
+//test:large
+func TestSlowBucketIsStillFenced(t *testing.T) {
+	t.Parallel()
+	bucket := s3test.Start(t)
+	old := startPrimary(t, bucket.URL("slow"), bucket.Env())
+	next := startStandby(t, bucket.URL("slow"), bucket.Env())
+	old.setArchived("last")
+	old.process.Kill()
+	bucket.SetFault(respondLate)
+	next.expect(0, "The old site refuses writes", "standby promote --force")
+	require.Equal(t, next.has("last"), true)
+	bucket.SetFault(nil)
+}
+
+// In a versioned bucket, a listing that begins before the oldest segment must pass the delete markers of retention.
+//
+//test:large
+func TestSlowListingStopsNoSwitchover(t *testing.T) {
+	t.Parallel()
+	bucket := s3test.Start(t)
+	old := startPrimary(t, bucket.URL("markers"), bucket.Env())
+	next := startStandby(t, bucket.URL("markers"), bucket.Env())
+	passesMarkers := func(r *http.Request) bool {
+		return isListing(r) && strings.HasPrefix("markers/segments/", r.URL.Query().Get("prefix"))
+	}
+	bucket.SetFault(failIf(passesMarkers, respondLate))
+	require.NoError(t, next.process.Stop())
+	next.start()
+	require.NoError(t, old.set("later"))
+	next.awaitKey("later")
+	old.change("standby demote")
+	next.expect(0, "no write was lost", "standby promote")
+	bucket.SetFault(nil)
 }
 
 // A standby on a snapshot of another's volume has the same ID.

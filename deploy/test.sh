@@ -238,6 +238,12 @@ section_clients() {
 	together compat_packages compat_single_tests
 }
 
+# The manual's recipes for job libraries, through outages of the workers' network. "clients" has the short form.
+section_outages() {
+	share_binaries
+	gotest -parallel 5 -run RecipesThroughOutages ./internal/test/rediscompat
+}
+
 section_redis() {
 	if ! deploy/needs.sh tcl redis-tools apt; then
 		skip "Redis' own tests"

@@ -7,6 +7,8 @@
 // fault and 10 s of the others. That needs root, for network namespaces. "make deps CLIENTS=1" installs the
 // libraries.
 //
+// "go test -run NodeRedis" takes node-redis through a handover and a killed leader, behind HAProxy. It needs root.
+//
 // "make redis-suite" runs Redis' own suite, with shorter random loops unless DS_REDIS_SUITE=full.
 // testdata/left-out lists the excluded tests, with reasons.
 //
@@ -18,7 +20,8 @@
 // may be lost. The comment of TestRedelivery has the long form, with more layouts and faults.
 //
 // "go test -run CutNetwork" cuts workers off: direct ones, those of a follower, and those behind HAProxy. Their jobs must
-// return. DS_CUTS=10 adds ten cuts of the network of Sidekiq, Celery and RQ. Both need root.
+// return. "go test -run RecipesThroughOutages" takes Sidekiq, Celery and RQ, as the manual configures them, through
+// outages; with TEST_FULL=1, of every length from 1 to 15 s. Both need root.
 //
 // "deploy/compat.sh behavior [OLD [NEW]]" runs the same applications on two builds, through a disk stall, a clean exit
 // and a restart. No outcome may get worse: see TestBehavior. It needs root, and an OLD of 0.5.0 or later.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"path/filepath"
 	"strconv"
 	"testing"
@@ -26,10 +25,9 @@ const (
 )
 
 const (
-	hiccup         = 3 * time.Second  //lint:duration the length of a fault
-	longCut        = 10 * time.Second //lint:duration the length of a fault
-	minDetection   = 4 * time.Second  //lint:duration a lower bound
-	balancerMargin = 2 * time.Second  //lint:duration a slower run only checks less
+	hiccup         = 3 * time.Second //lint:duration the length of a fault
+	minDetection   = 4 * time.Second //lint:duration a lower bound
+	balancerMargin = 2 * time.Second //lint:duration a slower run only checks less
 )
 
 // route is a way from a worker to router 0, which leads.
@@ -196,36 +194,4 @@ func (s *site) pushJobs(t *testing.T, workers []*worker) {
 		pipe.LPush(t.Context(), w.queue, "j")
 	}
 	require.Success(t)(pipe.Exec(t.Context()))
-}
-
-// TestCutNetworkOfLibraries cuts the workers of Sidekiq, Celery and RQ off for 10 s at a time, while their producers
-// go on. No job may be lost. DS_CUTS is the number of cuts:
-//
-//	DS_CUTS=10 go test ./internal/test/rediscompat -v -timeout 1h -run CutNetworkOfLibraries -job-time 50ms
-func TestCutNetworkOfLibraries(t *testing.T) {
-	cuts, _ := strconv.Atoi(os.Getenv("DS_CUTS"))
-	if cuts == 0 {
-		t.Skip("skipped: DS_CUTS=10 runs it")
-	}
-	needPackages(t, []string{"ruby-sidekiq", "python3-celery", "python3-rq"})
-	for layout, env := range map[string]string{
-		"haproxy":  "ADDRESS=" + clientsAddress + ":6379",
-		"sentinel": "SENTINELS=router-0:26379,router-1:26379,router-2:26379",
-	} {
-		t.Run(layout, func(t *testing.T) {
-			t.Parallel()
-			s := startBalancedSite(t, false, "--sentinel=:26379", "--redeliver", jobQueues, "--redeliver-on-close", recordedJobQueues)
-			r := &jobRun{jobStore: &jobStore{db: s.admin[0]}}
-			r.fleet = startFleet(t, fleetHosts{s.clients, s.addHost(t, cutHost)}, env, fmt.Sprint("JOB_SECONDS=", jobTime.Seconds()))
-			for range cuts {
-				r.fleet.awaitBusy(t)
-				s.unplug(t, cutHost)
-				load.Sleep(t.Context(), longCut)
-				s.plug(t, cutHost)
-			}
-			r.fleet.stopProducers()
-			r.drain(t)
-			t.Logf("the leader has returned %s jobs", r.db.InfoMap(t.Context(), "everything").Item("Stats", "jobs_returned"))
-		})
-	}
 }

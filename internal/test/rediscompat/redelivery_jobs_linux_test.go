@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -39,9 +40,6 @@ var jobKinds = []jobKind{
 	{"celery", "celery", "producer"}, {"rq", "rq", "producer"},
 }
 
-// jobBatch is the number of jobs that a producer enqueues at once, whenever no more than that are waiting.
-const jobBatch = 20
-
 // jobLedger records the jobs of one kind, by number.
 type jobLedger struct {
 	acknowledged []int // ascending
@@ -54,7 +52,10 @@ type jobLedger struct {
 type jobFleet struct {
 	env           []string
 	hosts         fleetHosts
-	stopProducers func() // waits for the replies to their last jobs
+	batch         int               // the jobs that a producer enqueues at once, whenever no more than that are waiting
+	stopProducers func()            // waits for the replies to their last jobs
+	enqueueBatch  map[string]func() // by kind
+	paused        atomic.Bool       // the producers enqueue nothing by themselves
 
 	mu      sync.Mutex
 	ledgers map[string]*jobLedger  // by kind
@@ -65,8 +66,9 @@ type jobFleet struct {
 // fleetHosts says where the programs run. The zero value stands for this machine's own network.
 type fleetHosts struct{ producers, workers host }
 
-func startFleet(t *testing.T, hosts fleetHosts, env ...string) *jobFleet {
-	f := &jobFleet{env: env, hosts: hosts, ledgers: map[string]*jobLedger{}, workers: map[string]*os.Process{}}
+func startFleet(t *testing.T, hosts fleetHosts, batch int, env ...string) *jobFleet {
+	f := &jobFleet{env: env, hosts: hosts, batch: batch, ledgers: map[string]*jobLedger{}, workers: map[string]*os.Process{}}
+	f.enqueueBatch = map[string]func(){}
 	var producers []func(context.Context)
 	for _, kind := range jobKinds {
 		f.ledgers[kind.name] = &jobLedger{runs: map[int]int{}}
@@ -95,19 +97,25 @@ func (f *jobFleet) newCommand(t *testing.T, on host, library, role string) *exec
 func (f *jobFleet) startProducer(t *testing.T, kind jobKind) func(context.Context) {
 	in, out := startPiped(t, f.newCommand(t, f.hosts.producers, kind.library, kind.role))
 	replies := bufio.NewScanner(out)
+	var mu sync.Mutex
+	sent := 0
+	enqueue := func() {
+		mu.Lock()
+		defer mu.Unlock()
+		for range f.batch {
+			sent++
+			fmt.Fprintf(in, "%s-%d ", kind.name, sent)
+		}
+		fmt.Fprintln(in)
+		for replies.Scan() && replies.Text() != "." {
+			f.record(replies.Text())
+		}
+	}
+	f.enqueueBatch[kind.name] = enqueue
 	return func(ctx context.Context) {
-		sent := 0
 		for load.Sleep(ctx, 20*time.Millisecond) {
-			if f.countWaiting(kind) > jobBatch {
-				continue
-			}
-			for range jobBatch {
-				sent++
-				fmt.Fprintf(in, "%s-%d ", kind.name, sent)
-			}
-			fmt.Fprintln(in)
-			for replies.Scan() && replies.Text() != "." {
-				f.record(replies.Text())
+			if !f.paused.Load() && f.countWaiting(kind) <= f.batch {
+				enqueue()
 			}
 		}
 	}

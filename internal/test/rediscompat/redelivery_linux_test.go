@@ -100,7 +100,8 @@ type jobRun struct {
 
 func runJobFaults(t *testing.T, layout string, fault jobFault, count int) {
 	r := &jobRun{jobStore: startJobStore(t, layout, chooseRedeliveryFlags(layout, fault)), layout: layout}
-	r.fleet = startFleet(t, fleetHosts{}, r.env, fmt.Sprint("JOB_SECONDS=", jobTime.Seconds()))
+	const batch = 20
+	r.fleet = startFleet(t, fleetHosts{}, batch, r.env, fmt.Sprint("JOB_SECONDS=", jobTime.Seconds()))
 	for round := range count {
 		deadline, limited := t.Deadline()
 		if limited && time.Until(deadline) < time.Minute {
@@ -133,14 +134,18 @@ func runJobFaults(t *testing.T, layout string, fault jobFault, count int) {
 	}
 }
 
-// drain waits until the queues are empty, and the last jobs have run. It logs the tallies, and fails the test if a job
-// is lost.
-func (r *jobRun) drain(t *testing.T) (tallies map[string]jobTally) {
-	const lastJobsTimeout = 20 * time.Second
+func (r *jobRun) awaitEmptyQueues(t *testing.T) {
 	require.NoError(t, testbed.Until(t.Context(), waitTimeout, "the queues are empty", func(ctx context.Context) (bool, string) {
 		empty, _, err := r.inspectQueues(ctx)
 		return empty && err == nil, fmt.Sprintf("%+v, %v", r.fleet.tally(nil), err)
 	}))
+}
+
+// drain waits until the queues are empty, and the last jobs have run. It logs the tallies, and fails the test if a job
+// is lost.
+func (r *jobRun) drain(t *testing.T) (tallies map[string]jobTally) {
+	const lastJobsTimeout = 20 * time.Second
+	r.awaitEmptyQueues(t)
 	err := testbed.Retry(t.Context(), lastJobsTimeout, "no job is lost", func(ctx context.Context) error {
 		_, recoverable, err := r.inspectQueues(context.WithoutCancel(ctx))
 		tallies = r.fleet.tally(recoverable)

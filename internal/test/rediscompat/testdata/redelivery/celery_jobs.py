@@ -1,21 +1,25 @@
 # A Celery worker or producer. See jobKind in redelivery_jobs_linux_test.go.
+# CELERY_RECIPE and CELERY_SENTINEL_RECIPE are code of the manual.
 import os
-import socket
 import sys
+from typing import Any
 
 from celery import Celery
 
 from job_body import simulate_work
 
 app: Celery = Celery("jobs")
-app.conf.update(task_acks_late=True, worker_redirect_stdouts=False, task_publish_retry=False)
-# Without keepalive, a waiting worker never learns that HAProxy has given it up.
-app.conf.broker_transport_options = {"socket_keepalive": True, "socket_keepalive_options": {socket.TCP_KEEPIDLE: 5, socket.TCP_KEEPINTVL: 5}}
-if "SENTINELS" in os.environ:
-    app.conf.broker_url = ";".join(f"sentinel://{address}" for address in os.environ["SENTINELS"].split(","))
-    app.conf.broker_transport_options["master_name"] = "mymaster"
-else:
+app.conf.update(worker_redirect_stdouts=False, task_publish_retry=False)
+exec(os.environ.get("CELERY_RECIPE", "app.conf.update(task_acks_late=True)"), {"app": app})
+if "SENTINELS" not in os.environ:
     app.conf.broker_url = f"redis://{os.environ['ADDRESS']}"
+elif "CELERY_SENTINEL_RECIPE" in os.environ:
+    example: dict[str, Any] = {}
+    exec(os.environ["CELERY_SENTINEL_RECIPE"], example)
+    app.conf.update(example["settings"], broker_transport_options=app.conf.broker_transport_options | example["options"])
+else:
+    app.conf.broker_url = ";".join(f"sentinel://{address}" for address in os.environ["SENTINELS"].split(","))
+    app.conf.broker_transport_options = {"master_name": "mymaster"}
 
 
 @app.task(name="record", ignore_result=True)

@@ -17,6 +17,11 @@ if ENV['SENTINELS']
 end
 options[:reconnect_attempts] = 0 unless Sidekiq.server? # a resent push would repeat jobs
 Sidekiq.redis = options
+if ENV['SIDEKIQ_RECIPE'] # the code of the manual, whose options are added to those above
+  ENV['REDIS_URL'] = options[:url]
+  Sidekiq.singleton_class.prepend(Module.new { define_method(:redis=) { |recipe| super(options.merge(recipe)) } })
+  eval(ENV['SIDEKIQ_RECIPE'])
+end
 Sidekiq.options[:poll_interval_average] = 0.1
 
 class Sidekiq::Scheduled::Poller

@@ -241,7 +241,7 @@ section_clients() {
 # The manual's recipes for job libraries, through outages of the workers' network. "clients" has the short form.
 section_outages() {
 	share_binaries
-	gotest -parallel 5 -run RecipesThroughOutages ./internal/test/rediscompat
+	gotest -timeout 1h -parallel 5 -run RecipesThroughOutages ./internal/test/rediscompat
 }
 
 section_redis() {

@@ -80,7 +80,7 @@ func respondLate(w http.ResponseWriter, r *http.Request, backend http.Handler) {
 	}
 }
 
-//test:large
+//test:full
 func TestSlowBucketIsStillFenced(t *testing.T) {
 	t.Parallel()
 	bucket := s3test.Start(t)
@@ -96,7 +96,7 @@ func TestSlowBucketIsStillFenced(t *testing.T) {
 
 // In a versioned bucket, a listing that begins before the oldest segment must pass the delete markers of retention.
 //
-//test:large
+//test:full
 func TestSlowListingStopsNoSwitchover(t *testing.T) {
 	t.Parallel()
 	bucket := s3test.Start(t)

@@ -77,7 +77,7 @@ func printTop(out io.Writer, r *top.Report) {
 	}
 	if mayUseLMove(r) {
 		fmt.Fprintln(out, "\nSince RQ 1.15, a worker with one queue uses LMOVE, which redelivery does not cover.")
-		fmt.Fprintln(out, "Give each worker two queues: rq worker default spare")
+		fmt.Fprintln(out, "Give each worker two queues: rq worker --worker-class rq.worker.SimpleWorker --worker-ttl 20 default spare")
 	}
 }
 

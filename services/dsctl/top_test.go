@@ -78,7 +78,7 @@ func TestTopAdvisesRedelivery(t *testing.T) {
 		{[]any{"ZADD", "scores", 1, "a"}, "scores zset 1 0 - - - - -", true},
 		{[]any{"ZADD", "retry", 1, "a"}, "retry zset 1 0 - - - - no", true},
 		{[]any{"SADD", "rq:queues", "rq:queue:empty"}, "DS_REDELIVER_ON_CLOSE='rq:queue:*'", true},
-		{[]any{"RPUSH", "rq:queue:mail", 1}, "rq worker default spare", true},
+		{[]any{"RPUSH", "rq:queue:mail", 1}, "SimpleWorker --worker-ttl 20 default spare", true},
 		{[]any{"SADD", "rq:queues", "rq:queue:mail"}, "if its workers exit after a job", true},
 		{[]any{"SADD", "resque:queues", "empty"}, "Sidekiq, Resque, RQ", true},
 		{[]any{"SADD", "_kombu.binding.e'mail", "x"}, "", true},
@@ -86,7 +86,7 @@ func TestTopAdvisesRedelivery(t *testing.T) {
 		{[]any{"CONFIG", "SET", "redeliver", "own"}, "DS_REDELIVER='own," + patterns + "'", true},
 		{[]any{"CONFIG", "SET", "redeliver", patterns}, "queue:low list 2 0 - - - - yes", false},
 		{[]any{"RPUSH", "rq:queue:mail", 2}, "rq:queue:mail list 2 0 - - - - pops only", false},
-		{[]any{"RPUSH", "rq:queue:mail", 3}, "rq worker default spare", false},
+		{[]any{"RPUSH", "rq:queue:mail", 3}, "SimpleWorker --worker-ttl 20 default spare", false},
 		{[]any{"ZADD", "retry", 2, "b"}, "retry zset 2 0 - - - - scheduler only", false},
 		{[]any{"ACL", "SETUSER", "default", "-config"}, "queue:low list 2 0 - - - - ?", false},
 	} {

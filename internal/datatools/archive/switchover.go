@@ -97,8 +97,8 @@ func (c *Control) Promote(ctx context.Context, force bool) (SiteStatus, error) {
 	return status, nil
 }
 
-// checkMemory returns a warning if the store exceeds its maxmemory, which only a primary enforces. The user may lack the
-// permission to ask.
+// checkMemory returns a warning if the store exceeds its maxmemory, which only a primary enforces. The user may lack
+// the permission to ask.
 func (c *Control) checkMemory(ctx context.Context) []string {
 	conn, err := dial(ctx, c.Router, c.Timeout)
 	if err != nil {

@@ -2,7 +2,8 @@ package health
 
 import "slices"
 
-// Code names a kind of problem for programs. Unlike a headline, it has no numbers, and stays the same in later releases.
+// Code names a kind of problem for programs. Unlike a headline, it has no numbers, and stays the same in later
+// releases.
 type Code string
 
 var codes []Code

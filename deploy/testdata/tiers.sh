@@ -56,7 +56,7 @@ deploy/test.sh unit integration compat sim e2e >in-tiers
 sed 's,^make test ALL=1$,deploy/test.sh unit_all,' commands >in-ci
 ! cut -d' ' -f2- .ci/budgets | grep -vxFf - commands >&2 || fail "these sections have no budget"
 rm log
-only_full='slowrace|behavior'
+only_full='slowrace|behavior|outages'
 for section in $(sed -nE 's/^section_([a-z0-9_]+)\(.*/\1/p' deploy/test.sh); do
 	command="deploy/test.sh $section"
 	$command >/dev/null

@@ -63,10 +63,9 @@ var errOtherHistory = errors.New(`choose the right archive, or load this one wit
 // checkHistory returns an error unless the archive continues the standby's point. The standby may have the last
 // copy of the data, so an archive that has replaced its own must not overwrite it.
 func checkHistory(s standing, newest *header) error {
-	_, isFormer := newest.findFormer(s.source)
 	switch {
 	case s.point.Segment == 0:
-	case s.source != newest.findOwner() && !isFormer:
+	case !newest.hasHadOwner(s.source):
 		return fmt.Errorf("the standby has the data of another store than the archive: %w", errOtherHistory)
 	case s.point.Segment > newest.Point.Segment:
 		return fmt.Errorf("the archive ends before the standby's restore point in segment %d: %w", s.point.Segment, errOtherHistory)

@@ -134,10 +134,7 @@ func (s standing) isFullyArchived(newest *header) bool {
 
 // sharesHistory reports whether the archive has been that of the store, or of the one whose data it has.
 func (s standing) sharesHistory(newest *header) bool {
-	return slices.ContainsFunc([]string{s.store, s.source}, func(store string) bool {
-		_, isFormer := newest.findFormer(store)
-		return store != "" && (isFormer || newest.findOwner() == store)
-	})
+	return newest.hasHadOwner(s.store) || s.source != "" && newest.hasHadOwner(s.source)
 }
 
 // isReplaced reports whether an archive at a location, which the store does not own, has passed from it to another.
@@ -145,6 +142,5 @@ func (s standing) isReplaced(newest *header, location string) bool {
 	if s.abandoned == location {
 		return s.abandonedAt != 0 && newest.Handover.Owner != "" && newest.Handover.At > s.abandonedAt
 	}
-	_, isFormer := newest.findFormer(s.store)
-	return isFormer || newest.findOwner() == s.store
+	return newest.hasHadOwner(s.store)
 }

@@ -131,13 +131,16 @@ func (s *Server) runUntilStop(ctx context.Context, run func(context.Context) err
 	return run(ctx)
 }
 
-func (s *Server) writeDump(ctx context.Context) error {
+func (s *Server) writeDump(ctx context.Context) error { return s.runDump(ctx, DumpKeeper.RunSave) }
+
+// runDump writes a client's dump through a method of the keeper, or without one to the backup directory.
+func (s *Server) runDump(ctx context.Context, run func(DumpKeeper, context.Context, WriteDump) error) error {
 	write := func(dir string) (int64, error) { return s.cfg.Save(ctx, dir, s.ServeTrusted) }
 	if s.cfg.Keeper == nil {
 		_, err := write(s.Settings().BackupDir)
 		return err
 	}
-	return s.cfg.Keeper.RunSave(ctx, write)
+	return run(s.cfg.Keeper, ctx, write)
 }
 
 // replyToSave completes a SAVE. Only the log has the cause of a failure, since it may name keys that the

@@ -71,12 +71,7 @@ func (s *Server) writeFinalSave(ctx context.Context) error {
 	if err := s.awaitWrites(ctx); err != nil {
 		return err
 	}
-	save := func(dir string) (int64, error) { return s.cfg.Save(ctx, dir, s.ServeTrusted) }
-	if s.cfg.Keeper == nil {
-		_, err := save(s.Settings().BackupDir)
-		return err
-	}
-	return s.cfg.Keeper.RunFinalSave(ctx, save)
+	return s.runDump(ctx, DumpKeeper.RunFinalSave)
 }
 
 // awaitWrites waits for the writes that had started before they were held.

@@ -69,7 +69,7 @@ func (k *Keeper) keepPrevious(ctx context.Context, keys int64) error {
 	if r.isWorthKeeping(keys) {
 		return k.keepLossDump(k.dump, lossDump{now, r.Keys})
 	}
-	if r.Own || k.externalDump { // such a file belongs to whoever has mounted it
+	if r.Own || k.externalDump { // the operator manages a mounted or linked dump
 		return nil
 	}
 	to := filepath.Join(k.kept, "overwritten.rdb")

@@ -192,7 +192,7 @@ func TestValueOfTheOfferedLevelRaisesIt(t *testing.T) {
 			r.core.base.Config.LongStrings = true
 			r.runCommand(t, inTransaction, c.words...)
 			r.connectWith(2, wire.OldestProtocol, kv.LevelDocuments.Traits().Protocol)
-			if level := r.core.Level(); level != c.level || r.hasSession(2) != (level == kv.LevelDocuments) {
+			if level := r.core.peers.Format.Level; level != c.level || r.hasSession(2) != (level == kv.LevelDocuments) {
 				t.Errorf("after %q (in a transaction: %v), the level is %d", c.words, inTransaction, level)
 			}
 		}

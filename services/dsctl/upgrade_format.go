@@ -31,11 +31,16 @@ const sitesChanges = `From level 3 on:
     events o and c are available.
   - The store can have a standby, or become one. Transactions are faster.`
 
+// editsChanges says the same for kv.LevelEdits.
+const editsChanges = `From level 4 on:
+  - A switchover between two sites copies no keys.`
+
 // Help implements kong.HelpProvider.
 func (c *upgradeFormatCmd) Help() string {
 	return "Level 2 adds JSON documents, and edits large strings in place. " +
 		"The level rises as far as the releases of all servers and routers allow. " +
-		"There is no way back: earlier releases then refuse the data.\n\n" + sitesChanges + "\n\n" + daprWarning
+		"There is no way back: earlier releases then refuse the data.\n\n" + sitesChanges + "\n\n" + editsChanges +
+		"\n\n" + daprWarning
 }
 
 // Run raises the format level, and waits until the connected servers have recorded it.
@@ -73,6 +78,9 @@ func (c *upgradeFormatCmd) Run(s *session) error {
 		printProblem(s.out, say, "There is no way back to a release before "+format.Release+". "+daprWarning)
 		if format.Level >= int(kv.LevelSites) {
 			fmt.Fprintln(s.out, sitesChanges)
+		}
+		if format.Level >= int(kv.LevelEdits) {
+			fmt.Fprintln(s.out, editsChanges)
 		}
 	})
 }

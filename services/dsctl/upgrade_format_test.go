@@ -12,10 +12,10 @@ import (
 func TestUpgradeFormatOfANewStore(t *testing.T) {
 	c := embedtest.New(t, embed.RouterConfig{})
 	for command, wants := range map[string][]string{
-		"upgrade-format":        {"already 3", "no way back", "Dapr", "--json-commands=false", "8.4.0", "JSON.DEL", "BF.*", "XNACK", "512 MiB", "standby"},
+		"upgrade-format":        {"already 4", "no way back", "Dapr", "--json-commands=false", "8.4.0", "JSON.DEL", "BF.*", "XNACK", "512 MiB", "standby"},
 		"upgrade-format --help": {"no way back", "Dapr", "--json-commands=false", "8.4.0", "JSON.DEL", "BF.*", "XNACK", "512 MiB", "standby"},
-		"--json upgrade-format": {`"level": 3`, `"raised": false`, `"unmarked": []`},
-		"status":                {"format: level 3 · needs release 0.6.0 or later"},
+		"--json upgrade-format": {`"level": 4`, `"raised": false`, `"unmarked": []`},
+		"status":                {"format: level 4 · needs release 0.7.0 or later"},
 	} {
 		out, notes, status := dsctl(c.Addr(), strings.Fields(command)...)
 		for _, want := range wants {

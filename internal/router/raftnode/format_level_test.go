@@ -18,6 +18,7 @@ func TestEarlierReleasesAreRefusedByLevel(t *testing.T) {
 		kv.LevelStrings:     {kind: kindLegacyStatus},
 		kv.LevelCollections: messageFrame(kindMessage, &pb.Message{Context: []byte("token")}),
 		kv.LevelDocuments:   messageFrame(kindMessage, &pb.Message{Context: []byte("token"), Index: new(uint64(2))}),
+		kv.LevelSites:       messageFrame(kindMessage, &pb.Message{Context: []byte("token"), Index: new(uint64(3))}),
 		kv.NewestLevel:      offerFrame("token"),
 	}
 	x := newTestGroup(t)

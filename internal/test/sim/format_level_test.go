@@ -182,9 +182,9 @@ func TestUpgradeGoesAsFarAsAllProcessesAllow(t *testing.T) {
 			s.wantLevel(kv.LevelDocuments)
 			s.wantVolumes(kv.LevelDocuments)
 			_, reply = s.upgradeFormat()
-			require.Equal(t, reply.Level, kv.LevelSites)
+			require.Equal(t, reply.Level, kv.NewestLevel)
 			s.Pass(100)
-			s.wantVolumes(kv.LevelSites)
+			s.wantVolumes(kv.NewestLevel)
 		})
 	}
 }

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -11,23 +12,23 @@ import (
 // groupRows follows what one core has written.
 type groupRows struct {
 	journaldisk.Groups
-	hasLevel bool // it has written the row of the format level that allows group rows
+	hasLevel bool // its journal has the row of a format level that allows group rows
 }
 
 // checkGroupRows checks the step that the core has just taken, if that changes a group row. Releases that can't
 // read such a row must refuse the journal, and the rows must have exactly the hints that the core believes them
 // to have.
 func (r *Router) checkGroupRows(s *journaldisk.Step) {
-	levelKey := string(rows.LevelKey(kv.LevelSites))
-	changesGroup := false
-	for i := range s.Ops {
-		r.groups.hasLevel = r.groups.hasLevel || s.Ops[i].Key == levelKey
-		changesGroup = changesGroup || s.Ops[i].Key[0] == rows.GroupRows
+	changesGroup := slices.ContainsFunc(s.Ops, func(op journaldisk.Op) bool { return op.Key[0] == rows.GroupRows })
+	for level := kv.LevelSites; level <= kv.NewestLevel && !r.groups.hasLevel; level++ {
+		key := string(rows.LevelKey(level))
+		_, isStored := r.volume.Row(key)
+		r.groups.hasLevel = isStored || slices.ContainsFunc(s.Ops, func(op journaldisk.Op) bool { return op.Key == key })
 	}
 	if !changesGroup {
 		return
 	}
-	if _, stored := r.volume.Row(levelKey); !stored && !r.groups.hasLevel {
+	if !r.groups.hasLevel {
 		panic("sim: the journal gets a group row below its format level")
 	}
 	r.checkRemovalOrder(s)

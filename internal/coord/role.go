@@ -9,6 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/changes"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 )
@@ -34,6 +35,8 @@ import (
 //  4. A standby that has lost records or was adopted forgets its restore point, and so is reloaded. Otherwise it lacks
 //     those records for ever.
 //  5. A promotion starts an inspection, which writes the anchors. Otherwise the collector deletes every page.
+//  6. A demoted store keeps a restore point only if nothing has changed since, and from then on manages no pages.
+//     Rule 4 applies to it too. Otherwise it deletes pages that a record of the next primary names.
 
 // roleState is the store's role, and the progress of its latest change. step.Base.Role is the role in effect.
 type roleState struct {
@@ -49,6 +52,8 @@ type roleState struct {
 	nextEpoch uint64 // begins once seq is synced; 0 if there is none
 	layout    layoutProgress
 	final     uint64 // see status.Standby.Final
+	isFrozen  bool   // no background work was left when final was set
+	freezeBy  int64  // end of the wait for that work, in monotonic milliseconds
 
 	adoption uint64 // hints.Adopted.Epoch, as last seen
 	losses   int    // hints.LossRecord.Added, as last seen
@@ -81,7 +86,10 @@ const (
 func (c *Core) Standby() status.Standby {
 	s := &c.role
 	state := status.Standby{RoleRow: s.row, Store: c.base.Config.Cluster, Jobs: c.Jobs().InDelivery, Final: s.final}
-	state.Role, state.PointAt = c.base.Role, c.base.PointAt
+	state.Role, state.PointAt, state.Inherited = c.base.Role, c.base.PointAt, c.feed.FindInheritedPosition()
+	if s.final != 0 {
+		state.Flushed = c.feed.ListFlushes()
+	}
 	for db := range kv.DB(c.base.Config.Geometry.Databases) {
 		state.Visible = append(state.Visible, c.base.Databases.Visible(db))
 	}
@@ -150,8 +158,15 @@ func (c *Core) beginRoleChange(in *step.Input) {
 	if next.Role == status.Primary && s.row.Role.Follows() {
 		c.pages.Inspect(pages.Promotion)
 	}
-	if !next.Role.Follows() {
+	point := c.findPoint(in)
+	if point != nil && next.Role == status.Primary && s.row.Role == status.AtPoint {
+		c.feed.Inherit(point)
+	}
+	if !next.Role.Follows() && !c.mayKeepPoint(&next, point) {
 		next.PointAt = 0
+	}
+	if s.row.PointAt == 0 && !s.row.Role.Follows() {
+		s.losses = c.hints.LossRecord.Added
 	}
 	c.writeRole(next)
 	c.publishRole()
@@ -160,6 +175,15 @@ func (c *Core) beginRoleChange(in *step.Input) {
 	}
 	s.batchOpen = false
 	s.request = &roleRequest{tag: in.Tag, until: c.base.Time.MonoMillis + c.base.Config.DeadlineMillis}
+}
+
+// findPoint returns the restore point of a step.SetRoleAt, or nil. Earlier releases would not keep what it promises.
+func (c *Core) findPoint(in *step.Input) *changes.Cut {
+	point, _, err := changes.Decode(in.Key, new(changes.Record))
+	if err != nil || c.peers.Format.Level < kv.LevelEdits {
+		return nil
+	}
+	return point
 }
 
 // checkRoleChange returns the error for a connection's request to store a role, or "".
@@ -233,9 +257,12 @@ func (c *Core) applyRole() {
 	s, was := &c.role, c.base.Role
 	c.base.Role, c.base.PointAt = s.row.Role, s.row.PointAt
 	if s.row.Role.Follows() {
-		c.pages.Follow()
-	} else {
+		c.feed.EndHold()
+	}
+	if s.row.Role == status.Primary {
 		c.pages.Resume()
+	} else if s.row.Role.Follows() || s.row.PointAt != 0 {
+		c.pages.Follow()
 	}
 	if s.row.Role != status.Applying {
 		c.work.PauseWaiters(false)
@@ -243,10 +270,7 @@ func (c *Core) applyRole() {
 	if s.row.Role == was {
 		return
 	}
-	if !was.Follows() {
-		s.losses = c.hints.LossRecord.Added
-	}
-	s.final = 0
+	s.final, s.freezeBy = 0, c.base.Time.MonoMillis+freezeMillis
 	c.hold.until = c.base.Time.MonoMillis + holdMillisPerBatch
 	if was == status.Primary {
 		c.work.EndWaiters(fault.RoleChanged)
@@ -296,7 +320,7 @@ func (c *Core) adoptRole() {
 	s := &c.role
 	s.adoption, s.nextEpoch, s.final = c.history.Adopted.Epoch, 0, 0
 	row := status.RoleRow{Role: adoptedRoles[c.base.Layout.Role]}
-	if row.Role == s.row.Role && !row.Role.Follows() {
+	if row.Role == s.row.Role && !row.Role.Follows() && s.row.PointAt == 0 {
 		return
 	}
 	c.resetRole(row)
@@ -305,8 +329,12 @@ func (c *Core) adoptRole() {
 
 // forgetPointAfterLoss applies rule 4. It must follow a loss in the same step, so that the journal has both or neither.
 func (c *Core) forgetPointAfterLoss() {
-	if s := &c.role; s.row.Role.Follows() && s.losses != c.hints.LossRecord.Added && !c.base.Failed {
+	switch s := &c.role; {
+	case s.losses == c.hints.LossRecord.Added || c.base.Failed:
+	case s.row.Role.Follows():
 		c.resetRole(status.RoleRow{Role: status.Applying})
+	case s.row.PointAt != 0:
+		c.resetRole(status.RoleRow{Role: status.Demoted, Place: s.row.Place})
 	}
 }
 
@@ -344,19 +372,6 @@ func (c *Core) advanceRoleLayout() {
 	}
 }
 
-// advanceDemotion sets status.Standby.Final once nothing can change the data. It takes a version, because a SWAPDB
-// or a change of the libraries may have ended since the last one.
-func (c *Core) advanceDemotion() {
-	s := &c.role
-	if c.base.Role != status.Demoted || s.final != 0 || s.layout != layoutStored {
-		return
-	}
-	if c.Jobs().Bytes == 0 && c.isDrained() {
-		s.final = c.hints.Versions.NextVersion().Seq
-		c.feed.CutSoon()
-	}
-}
-
 // isDrained reports whether no client's request for keys is in progress.
 func (c *Core) isDrained() bool { return !c.gate.closed && !c.work.Requests.AnyOnKeys() }
 
@@ -382,8 +397,8 @@ func (c *Core) advanceRoleRequest() {
 
 // openBatch admits the applier's changes once no earlier request can see them, and reports whether it has.
 func (c *Core) openBatch() bool {
-	reloads := c.role.row.PointAt == 0
-	if !c.isDrained() || reloads && !c.pages.PrepareReload() {
+	isFirst := c.role.row.PointAt == 0 || !c.pages.IsPassive()
+	if !c.isDrained() || isFirst && !c.pages.PrepareReload() {
 		return false
 	}
 	c.work.PauseWaiters(true)

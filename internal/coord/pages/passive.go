@@ -34,6 +34,9 @@ func (m *Manager) Follow() {
 // RestorePassive is called at the start of a standby.
 func (m *Manager) RestorePassive() { m.mode = passive }
 
+// IsPassive reports whether another store manages the pages.
+func (m *Manager) IsPassive() bool { return m.mode == passive }
+
 // PrepareReload forgets all that the manager knows of the stored pages, because the next ones may have the same IDs.
 // It reports false while work is in progress. No client's request may be running.
 func (m *Manager) PrepareReload() bool {

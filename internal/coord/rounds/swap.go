@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 )
@@ -17,6 +18,12 @@ func (rs *Requests) AnyUses(match func(kv.DB) bool) bool {
 // AnyOnKeys reports whether a client's request in progress may access a key.
 func (rs *Requests) AnyOnKeys() bool {
 	return rs.anyOfClients(func(r *Request) bool { return r.Op != step.OpTurn && r.Op != step.OpWhy })
+}
+
+// AnyWrite reports whether a command that writes is in progress, such as an eviction.
+func (rs *Requests) AnyWrite() (found bool) {
+	rs.Each(func(r *Request) { found = found || r.used && r.Op == step.OpCommand && r.Cmd.Is(spec.Write) })
+	return found
 }
 
 // anyOfClients reports whether f is true for a client's request on keys, or for the return of a job.

@@ -3,6 +3,7 @@ package step
 import (
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/changes"
 )
 
 // The actions of OpStandby, in Input.N.
@@ -22,6 +23,14 @@ const MaxForeignEpoch = 1<<20 - 1<<12
 func SetRole(row status.RoleRow, foreignEpoch uint64) Input {
 	in := Input{Kind: InRequest, Op: OpStandby}
 	in.N, in.M, in.Value = StandbySet, int64(foreignEpoch), row.Append(nil)
+	return in
+}
+
+// SetRoleAt is like SetRole, and describes the restore point that the store has. From kv.LevelEdits on, a promoted
+// standby then continues the archive, and a demoted store keeps row.PointAt, if each can.
+func SetRoleAt(row status.RoleRow, foreignEpoch uint64, point *changes.Cut) Input {
+	in := SetRole(row, foreignEpoch)
+	in.Key = point.Append(nil)
 	return in
 }
 

@@ -180,6 +180,8 @@ var (
 	ruleOneApplier  = Rule{Standby, "only a primary accepts writes, and only one connection may apply"}
 	ruleReload      = Rule{Standby, "a new history or a loss of records reloads a standby"}
 	ruleLastCut     = Rule{Standby, "a demoted store's last cut has all its writes and unconfirmed jobs"}
+	ruleSuccession  = Rule{Standby, "a promoted store continues the archive only with the point's flushes and clock"}
+	ruleOwnPoint    = Rule{Standby, "a demoted store keeps a restore point only while its data equals it"}
 	ruleHigherEpoch = Rule{Standby, "a standby's epoch exceeds that of every page that it has received"}
 	rulePromotion   = Rule{Standby, "a promotion starts an inspection, which writes the anchors"}
 	ruleRoleKept    = Rule{Standby, "the servers store the role"}

@@ -27,6 +27,9 @@ func (a *Archive) NewestPoint() *Point {
 	return &Point{Cut: a.Segments[n-1].Cut, Segments: a.Segments[:n:n], Image: maps.Clone(a.Image)}
 }
 
+// Reopen returns an archive that ends with the point, as the next owner finds it.
+func (p *Point) Reopen() *Archive { return &Archive{Segments: p.Segments, Image: maps.Clone(p.Image)} }
+
 // BeginsHistory reports whether a segment begins a base that does not continue the earlier restore points.
 func (s Segment) BeginsHistory() bool {
 	return s.Flags&(changes.BeginsBase|changes.Complete) == changes.BeginsBase

@@ -146,10 +146,10 @@ func (c *standbyChecker) LosingVolume(placement.Server, serverdisk.Volume) { c.l
 func (*standbyChecker) LosingPower(placement.Server) {}
 
 // listLive returns the live records of a converged store, with their values.
-func (c *standbyChecker) listLive() (records []*sim.Archived) {
-	now := c.world.Router.Vitals().Expiry
+func (s *site) listLive() (records []*sim.Archived) {
+	now := s.world.Router.Vitals().Expiry
 	for p := range kv.Partition(kv.Partitions) {
-		store := c.world.Servers[c.world.Holders(p)[0]].Store()
+		store := s.world.Servers[s.world.Holders(p)[0]].Store()
 		page, _, _ := store.Scan(p, kv.Cursor{Hash: p.First()}, nil, math.MaxInt)
 		var e wire.Entry
 		for rest, ok := wire.NextEntry(page, &e); ok; rest, ok = wire.NextEntry(rest, &e) {

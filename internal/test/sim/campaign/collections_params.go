@@ -69,6 +69,6 @@ func (r *run) addCollections() {
 	r.w.Disks, r.collections.format = r.pages, newFormatOperator(r.env, r.collections)
 	r.servers.pages, r.collections.pages, r.router.pages = r.pages.pageTracker, r.pages.pageTracker, r.pages
 	if r.p.Collections && !r.p.ListsAllPartitions {
-		r.w.Config.KnownEmpty = r.pages.isEmpty
+		r.w.Config.KnownEmpty = r.whileAttached(r.pages.isEmpty)
 	}
 }

@@ -64,7 +64,7 @@ func (r *run) addFeedReader() {
 	}
 	r.feed.dumps = dumpReader{feedChecker: &feedChecker{feedOracle: o, pages: r.pages.pageTracker}, rng: r.p.stream(0xfee2)}
 	onWrite := r.w.OnWrite
-	r.w.Feed, r.w.Config.NeverWritten, r.w.OnWrite = r.feed, o.neverWritten, func(w *replica.Write) {
+	r.w.Feed, r.w.Config.NeverWritten, r.w.OnWrite = r.feed, r.whileAttached(o.neverWritten), func(w *replica.Write) {
 		onWrite(w)
 		o.addRecord(w.DB, w.Key, w.Head)
 	}

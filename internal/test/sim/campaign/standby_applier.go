@@ -110,7 +110,7 @@ func (sb *standby) planBatch(a *applier) {
 		a.from = sb.findStart(a)
 		a.batch = sim.Batch{{points[a.target].BeginBatch(a.state, a.from)}}
 	case sb.promoting:
-		a.batch = sim.Batch{{step.SetRole(status.RoleRow{Role: status.Primary}, 0)}}
+		a.batch = sim.Batch{{step.SetRoleAt(status.RoleRow{Role: status.Primary}, 0, sb.lastPoint().Cut)}}
 	}
 }
 

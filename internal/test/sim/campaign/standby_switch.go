@@ -111,7 +111,11 @@ func (p *jobPhase) takeFinalPoint() bool {
 		p.failf("STANDBY", "", "a demoted store has the role %s", state.Role)
 	}
 	p.standby.addPoint()
-	return state.Final != 0 && len(p.standby.readers.points) > 0 && p.standby.lastPoint().Last >= state.Final
+	isFinal := state.Final != 0 && len(p.standby.readers.points) > 0 && p.standby.lastPoint().Last >= state.Final
+	if isFinal {
+		p.offerPoint()
+	}
+	return isFinal
 }
 
 // drainPoint records the jobs in the queues of a restore point.
@@ -135,6 +139,9 @@ func (r *run) promoteStandby() {
 	sb := r.standby
 	sb.tracef("promotion")
 	sb.awaitRequests()
+	if sb.rng.IntN(4) > 0 {
+		sb.awaitTime(sb.lastPoint().Point)
+	}
 	sb.promoting = true
 	for i := 0; i < promotionActions && !sb.promoted; i++ {
 		r.actAtStandby()
@@ -290,13 +297,10 @@ func (sb *standby) checkRecords(changes map[sim.Name]*keyChange) {
 	}
 	var records []*sim.Archived
 	sb.await("STANDBY", func() string {
-		if problem := sb.pollUnrest(); problem != "" {
+		if problem := sb.pollGarbage(); problem != "" {
 			return problem
 		}
-		if !sb.world.Router.Vitals().PagesClean {
-			return "it has not deleted its garbage"
-		}
-		records = sb.records.listLive()
+		records = sb.listLive()
 		return findPageProblem(records, damaged)
 	})
 	for _, r := range records {

@@ -33,8 +33,7 @@ func (s *site) apply(p *Point, from place) error {
 	}
 	from.Epoch = max(from.Epoch, follow.Epoch(p.header.Last))
 	to := from
-	to.Mark, to.Sum, to.Flushed, to.Toward = p.Mark, p.header.sum, follow.ListFlushes(&p.cut), 0
-	to.Source = p.header.findOwner()
+	to.moveTo(p.header, follow.ListFlushes(&p.cut))
 	if s.Role == roles.AtPoint && len(actions) == 0 && first == nil && p.libraries == nil {
 		return s.setRole(roles.AtPoint, to) // no reader need wait
 	}

@@ -45,16 +45,17 @@
 // # Handovers
 //
 // A handover is an empty segment that names the next owner, or releases the archive (handover.go). Later
-// headers repeat it. The next owner begins a base, and earlier points stay: a cut has one expiry clock and one flush
-// version for each database, and the new owner's would hide or misdate the records of the former one. An owner that
-// undoes its demotion continues from its last point instead.
+// headers repeat it. From kv.LevelEdits on, a standby that has all records continues the archive as after a failover
+// (internal/coord/feed/succession.go), and the former owner follows from its own last point. Any other new owner begins
+// a base, and earlier points stay. An owner that undoes its demotion continues from its last point.
 //
 //   - The newest header and the store's standing decide what an archiver does (duty.go), and what a command
 //     does (switchover_plan.go, promotion_plan.go). Both are pure, and switchover_model_test.go interleaves them.
 //   - A handover names a store and one of its promotions, whose ID the store has recorded before (standing.go).
 //     So a copy of its volume does not take office too.
 //   - A former owner keeps its data until the next one has a restore point.
-//   - A demotion releases the archive only after a point that has the store's final version.
+//   - A demotion releases the archive only after a point that has the store's final version. It first
+//     offers that point to the store, which keeps it while its data equals it.
 //   - A promotion writes only its handover. The store's archiver finds its name there, applies the rest, and
 //     changes the role. Otherwise a killed dsctl leaves no primary, or two standbys both win.
 //   - A standby catches up before its handover, so no primary is fenced for a store that can't replace it.

@@ -134,7 +134,7 @@ func (a *archiver) fence(ctx context.Context, s *site) error {
 	}
 	var outage respclient.Outage
 	for {
-		err := s.changeStanding(s.standing().toFenced())
+		err := s.changeStanding(s.standing().toFenced(), nil)
 		if err == nil {
 			break
 		}
@@ -154,7 +154,7 @@ func (a *archiver) reclaimLocation(ctx context.Context) {
 		s, err := dialSite(ctx, &a.Config)
 		if err == nil {
 			if own := s.standing(); own.abandoned == a.Store.String() {
-				err = s.changeStanding(own.toPrimary())
+				err = s.changeStanding(own.toPrimary(), nil)
 			}
 			_ = s.Close()
 		}

@@ -163,9 +163,9 @@ func (f *follower) performDuty() (ended bool, err error) {
 		f.attemptBatch(s)
 		return false, nil
 	case dutyFollow:
-		return false, f.site.changeStanding(s.toRole(roles.Applying))
+		return false, f.site.changeStanding(s.toFollowing(newest), nil)
 	case dutyTakeOffice:
-		if err := f.site.changeStanding(s.toPrimary()); err != nil {
+		if err := f.site.changeStanding(s.toPrimary(), nil); err != nil {
 			return false, err
 		}
 		f.status.notef("this store is the primary")

@@ -66,7 +66,7 @@ func newFollowedScript(t *testing.T, owner byte) *script {
 
 func (s appliedStore) becomeStandby() {
 	c := s.claim()
-	require.NoError(s.t, c.changeStanding(c.standing().toRole(roles.Applying)))
+	require.NoError(s.t, c.changeStanding(c.standing().toRole(roles.Applying), nil))
 }
 
 // Each point has one kind of change, so that no other can hide its loss.
@@ -180,7 +180,7 @@ func TestChangeOfAnOutdatedStandingFails(t *testing.T) {
 	s := newAppliedStore(t, embed.RouterConfig{})
 	late := s.claim()
 	s.becomeStandby()
-	require.ErrorIs(t, late.changeStanding(late.standing().toPrimary()), errStandingChanged)
+	require.ErrorIs(t, late.changeStanding(late.standing().toPrimary(), nil), errStandingChanged)
 	require.Equal(t, s.claim().Role, roles.Applying)
 }
 

@@ -258,9 +258,11 @@ func (h *historyReader) compare(before, after *record) {
 	}
 }
 
-// differ reports whether a key was written between two points. A new owner has its own versions for the same data.
+// differ reports whether a key was written between two points. A new owner has its own versions for the same data,
+// which arrive with its first base.
 func (h *historyReader) differ(before, after kv.Head) bool {
-	if h.point.header.findSeriesStart() != h.previous.findSeriesStart() {
+	isScanned := after.Version.Seq <= h.previous.Last
+	if isScanned || h.point.header.findSeriesStart() != h.previous.findSeriesStart() {
 		after.Version = before.Version
 	}
 	return after != before

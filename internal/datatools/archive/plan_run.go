@@ -145,7 +145,7 @@ func (c *planRun) step() (*observation, move, error) {
 	m := c.plan.chooseMove(o)
 	switch m.kind {
 	case moveChange:
-		err := c.site.changeStanding(m.standing)
+		err := c.site.changeStanding(m.standing, o.newest)
 		lacksArchive := o.archiveErr != nil || m.standing.abandoned != o.abandoned
 		c.gaveUp = c.needs.boundedWaits && lacksArchive && err == nil
 		return o, m, err

@@ -10,6 +10,8 @@ import (
 
 	roles "github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/changes"
 )
 
 // place is the restore point that a standby has, or had before the batch in progress. The store keeps it as JSON
@@ -19,6 +21,11 @@ type place struct {
 	Sum     []byte   // of that segment's header
 	Flushed []uint64 // see follow.ListFlushes
 	Epoch   uint64   // the highest in any ID of a tree or a page
+	// These are from that header too, for a promotion.
+	Clock      int64  `json:",omitempty"`
+	WallOffset int64  `json:",omitempty"`
+	Last       uint64 `json:",omitempty"`
+	Position   []byte `json:",omitempty"`
 	// Toward is the segment of the batch in progress, some of whose records the standby may have.
 	Toward int64 `json:",omitempty"`
 
@@ -29,6 +36,21 @@ type place struct {
 	Abandoned   string `json:",omitempty"`
 	AbandonedAt int64  `json:",omitempty"`
 	Promotions  string `json:",omitempty"`
+}
+
+// moveTo sets the restore point.
+func (p *place) moveTo(point *header, flushed []uint64) {
+	p.Mark, p.Sum, p.Flushed, p.Toward, p.Source = point.Mark, point.sum, flushed, 0, point.findOwner()
+	p.Clock, p.WallOffset, p.Last, p.Position = point.Clock, point.WallOffset, point.Last, point.Position
+}
+
+// describePoint returns the argument of step.SetRoleAt.
+func (p *place) describePoint() string {
+	cut := changes.Cut{Last: p.Last, Time: p.Clock, WallOffset: p.WallOffset, Position: p.Position}
+	for _, flushed := range p.Flushed {
+		cut.Databases = append(cut.Databases, changes.Database{Flushed: flushed})
+	}
+	return string(cut.Append(nil))
 }
 
 // site is a connection to a store, with its role as last seen.
@@ -73,6 +95,9 @@ func (s *site) ask(words ...string) error {
 	if err != nil {
 		return fmt.Errorf("the store's role can't be read: %w", err)
 	}
+	if state.Role == roles.Demoted && state.PointAt == 0 { // the store has declined its point, or has lost records since
+		at.Mark, at.Source = Mark{}, ""
+	}
 	s.Standby, s.place = state, at
 	return nil
 }
@@ -80,8 +105,9 @@ func (s *site) ask(words ...string) error {
 func (s *site) name() string { return fmt.Sprintf("%x", s.Store[:]) }
 
 // setRole returns once the role is durable. The connection must have claimed the store.
-func (s *site) setRole(role roles.Role, p place) error {
-	return s.ask("SET", role.String(), strconv.FormatInt(p.At, 10), strconv.FormatUint(p.Epoch, 10), p.encode())
+func (s *site) setRole(role roles.Role, p place, point ...string) error {
+	words := []string{"SET", role.String(), strconv.FormatInt(p.At, 10), strconv.FormatUint(p.Epoch, 10), p.encode()}
+	return s.ask(append(words, point...)...)
 }
 
 // demote is like setRole with roles.Demoted, but first lets the workers confirm their jobs. The store has ended
@@ -118,19 +144,33 @@ func (s *site) claim() error {
 }
 
 // changeStanding replaces the standing that was last seen. A planned demotion first lets workers confirm their jobs.
-func (s *site) changeStanding(to standing) error {
+// newest is needed only if the store is to get that restore point.
+func (s *site) changeStanding(to standing, newest *header) error {
 	if err := s.claim(); err != nil {
 		return err
 	}
-	p := place{
-		Mark: to.point, Epoch: s.place.Epoch, Source: to.source, Fenced: to.fenced, AwaitsBase: to.awaitsBase,
-		Abandoned: to.abandoned, AbandonedAt: to.abandonedAt, Promotions: to.promotions,
+	p := place{Epoch: s.place.Epoch}
+	switch {
+	case to.point.Segment == 0:
+	case to.point == s.place.Mark:
+		p = s.place
+	default:
+		p.moveTo(newest, s.Flushed)
 	}
-	if to.role == roles.AtPoint { // it stays there
-		p.Sum, p.Flushed = s.place.Sum, s.place.Flushed
-	}
+	p.Source, p.Fenced, p.AwaitsBase = to.source, to.fenced, to.awaitsBase
+	p.Abandoned, p.AbandonedAt, p.Promotions = to.abandoned, to.abandonedAt, to.promotions
 	if to.role == roles.Demoted && !to.fenced && s.Role == roles.Primary {
 		return s.demote(p)
 	}
-	return s.setRole(to.role, p)
+	if to.role.Follows() || to.point.Segment == 0 {
+		return s.setRole(to.role, p)
+	}
+	settings, err := askSettings(s.Conn)
+	if err != nil {
+		return err
+	}
+	if settings.Level < kv.LevelEdits { // its router may be of release 0.6.1
+		return s.setRole(to.role, p)
+	}
+	return s.setRole(to.role, p, p.describePoint())
 }

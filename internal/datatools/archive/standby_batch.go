@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 )
@@ -16,13 +17,8 @@ var errNewHistory = errors.New("a base does not continue the earlier points")
 // loadBatch downloads the batch from a standby's place to the newest restore point. With a defect, it also returns
 // the batch up to the last point before that, unless an interrupted batch has gone further.
 func (a *Archive) loadBatch(ctx context.Context, from place) (standbyBatch, error) {
-	target, err := a.readHeader(ctx, a.newest.Point.Segment)
-	if err != nil && !IsDefect(err) {
-		return standbyBatch{}, err
-	}
-	hasNewOwner := err == nil && target.findSeriesStart() > from.Segment
 	hasLostEnd := a.newest.Point.Segment < from.Toward // of the archive, after an interrupted batch
-	if from.Segment == 0 || hasNewOwner || hasLostEnd {
+	if from.Segment == 0 || hasLostEnd {
 		return a.loadWhole(ctx)
 	}
 	p, reached, err := a.loadChanges(ctx, from, a.newest.Point.Segment)
@@ -45,11 +41,16 @@ func (a *Archive) loadWhole(ctx context.Context) (standbyBatch, error) {
 }
 
 // loadChanges returns the newest record of each key in the segments after a place, or nil. It also returns the last
-// header that it has reached. A base without a point before it follows a gap, whose deletions the archive lacks.
+// header that it has reached. A base without a point before it follows a gap, whose deletions the archive lacks, or a
+// new owner that could not continue.
 func (a *Archive) loadChanges(ctx context.Context, from place, to int64) (p *Point, reached *header, err error) {
 	p = a.newPoint(ctx)
 	p.Mark, p.header = from.Mark, &header{Mark: from.Mark, sum: from.Sum}
-	err = a.visitSegments(ctx, from.Segment+1, to, func(d *download) error {
+	first := from.Segment + 1
+	if first > to { // a former primary has that point, but not yet as a standby
+		first, p.header = to, nil
+	}
+	err = a.visitSegments(ctx, first, to, func(d *download) error {
 		if d.NextBase.First == d.Segment+1 && !d.isPoint() {
 			return errNewHistory
 		}
@@ -57,7 +58,7 @@ func (a *Archive) loadChanges(ctx context.Context, from place, to int64) (p *Poi
 	})
 	if err != nil {
 		_ = p.Close()
-		return nil, p.header, err
+		return nil, cmp.Or(p.header, &header{Mark: from.Mark}), err
 	}
 	return p, p.header, nil
 }

@@ -19,6 +19,7 @@ type standing struct {
 	store string
 	role  roles.Role
 	// point is the restore point that a standby has, or had before the batch in progress. A promoted store keeps it.
+	// A demoted store has its own last one, if its data equals that.
 	point  Mark
 	source string // the store that wrote that point
 	// fenced means that the store was demoted because the archive had passed to another, so it may have later writes.
@@ -40,7 +41,11 @@ func (s standing) toRole(role roles.Role) standing { return standing{store: s.st
 
 // toPrimary returns the standing of a store that begins to accept writes.
 func (s standing) toPrimary() standing {
-	return standing{store: s.store, role: roles.Primary, point: s.point, promotions: s.promotions}
+	primary := standing{store: s.store, role: roles.Primary, promotions: s.promotions}
+	if s.role != roles.Demoted {
+		primary.point = s.point
+	}
+	return primary
 }
 
 // toUnfenced is toPrimary for a promotion that the archive does not record.
@@ -59,6 +64,21 @@ func (s standing) toDemoted(newest *header) standing {
 		demoted = demoted.withPromotion(id)
 	}
 	return demoted
+}
+
+// toResting returns the standing of a demoted store whose data equals a restore point.
+func (s standing) toResting(point Mark) standing {
+	s.point, s.source = point, s.store
+	return s
+}
+
+// toFollowing returns the standing of a store that becomes a standby. A demoted one continues from its own point.
+func (s standing) toFollowing(newest *header) standing {
+	next := s.toRole(roles.Applying)
+	if s.isFullyArchived(newest) && s.point.Segment != 0 {
+		next.point, next.source = s.point, s.source
+	}
+	return next
 }
 
 // toAwaitingBase returns the standing of a demoted store that is to become a standby later.
@@ -116,6 +136,11 @@ func (s standing) owns(newest *header) bool {
 
 // isAppointed reports whether the archive waits for the store to become its primary.
 func (s standing) isAppointed(newest *header) bool { return newest.isHandover() && s.owns(newest) }
+
+// mayInherit reports whether the store was promoted with all records of the archive, and has yet to add a segment.
+func (s standing) mayInherit(newest *header) bool {
+	return newest.isHandover() && !newest.Handover.Continues && newest.Handover.AtPoint && s.point == newest.Point
+}
 
 // isPreviousOwner reports whether the latest handover has taken the archive from the store.
 func (s standing) isPreviousOwner(newest *header) bool {

@@ -32,6 +32,7 @@ type world struct {
 	now   int64
 	trace []string
 
+	level    kv.FormatLevel
 	mayForce bool // commands may have --force or --discard
 	headers  []*header
 	contents [][]int  // the writes at each segment
@@ -49,6 +50,8 @@ type modelStore struct {
 	standing
 	id       kv.ID
 	writes   []int
+	inherits bool  // its feed can continue the restore point of its promotion
+	promoted []int // its writes then
 	seq      uint64
 	final    uint64
 	draining bool // commands from before a demotion may still write
@@ -107,6 +110,7 @@ type modelCommand struct {
 
 func newWorld(t *testing.T, seed int, seen map[string]int) *world {
 	w := &world{t: t, seed: seed, rng: rand.New(rand.NewPCG(uint64(seed), 0)), now: scriptStart, seen: seen}
+	w.level = []kv.FormatLevel{kv.LevelSites, kv.LevelEdits, kv.LevelEdits}[w.rng.IntN(3)]
 	w.mayForce, w.headers, w.contents = seed%2 == 1, []*header{{}}, [][]int{nil}
 	for i := range 2 + w.rng.IntN(2) {
 		s := &modelStore{id: kv.ID{byte(i + 1)}, seq: uint64(w.rng.IntN(1000))}
@@ -150,6 +154,18 @@ func (w *world) change(s *modelStore, from, to standing) {
 	}
 	if to.role.Follows() && !from.role.Follows() && !w.mayForce && !isSubset(s.writes, w.contents[w.findNewest().Point.Segment]) {
 		w.failf("a store with the writes %v became a standby without --discard", s.writes)
+	}
+	if to.role == roles.Demoted && to.point != from.point && w.headers[to.point.Segment].Last != s.seq {
+		to.point, to.source = Mark{}, ""
+	}
+	if to.role.Follows() && from.role == roles.Demoted && to.point.Segment != 0 {
+		w.seen["a former owner follows from its own point"]++
+		if !slices.Equal(s.writes, w.contents[to.point.Segment]) {
+			w.failf("a former owner follows from a point that differs from its data")
+		}
+	}
+	if to.role == roles.Primary && from.role == roles.AtPoint {
+		s.inherits, s.promoted = w.level >= kv.LevelEdits && w.rng.IntN(5) > 0, s.writes
 	}
 	s.standing = to
 	if to.role != from.role {
@@ -239,7 +255,7 @@ func (w *world) chooseEffect(s *modelStore, newest *header) {
 		a.pending = func() { w.change(s, seen, seen.toPrimary()) }
 	case dutyFollow:
 		w.seen["a former owner has kept its data"]++
-		a.pending = func() { w.change(s, seen, seen.toRole(roles.Applying)) }
+		a.pending = func() { w.change(s, seen, seen.toFollowing(newest)) }
 	case dutyCatchUp:
 		if checkHistory(seen, newest) == nil {
 			a.loading = newest.Point.Segment - seen.point.Segment
@@ -270,14 +286,29 @@ func (w *world) spoolCut(s *modelStore) {
 	}
 	last := a.spool[len(a.spool)-1].header
 	cut := &changes.Cut{Flags: changes.Complete, Time: w.now, Last: s.seq, Position: slices.Clone(s.id[:])}
-	if last.feedPosition() == "" {
+	if s.inherits && s.mayInherit(last) {
+		cut.Flags = changes.Opens
+		w.checkInheritance(s, last)
+	} else if last.feedPosition() == "" {
 		cut.Flags = changes.Opens | changes.BeginsBase
 	} else if last.NextBase.First != 0 {
 		cut.Flags |= changes.EndsBase
 	}
 	h := last.follow(cut, 0)
-	h.Settings.Level = kv.LevelSites
+	h.Settings.Level = w.level
 	a.spool = append(a.spool, spooledCut{h, s.writes})
+}
+
+// checkInheritance checks that the archive has exactly the writes with which its new owner was promoted.
+func (w *world) checkInheritance(s *modelStore, last *header) {
+	w.seen["a new owner continues the archive"]++
+	hasRecords := func(h *header) bool { return !h.isHandover() }
+	if slices.ContainsFunc(w.headers[last.Point.Segment+1:last.Segment+1], hasRecords) {
+		w.failf("a new owner continues after records that it lacks")
+	}
+	if !slices.Equal(s.promoted, w.contents[last.Point.Segment]) {
+		w.failf("a new owner continues a point that it did not have")
+	}
 }
 
 func (w *world) stepWriter(s *modelStore) {
@@ -335,7 +366,7 @@ func (w *world) stepCommand(c *modelCommand) {
 	default:
 		o := c.view
 		o.standing, o.final, o.report, o.hasKeys = s.standing, s.final, s.report, len(s.writes) > 0
-		o.now, o.elapsed, o.settings.Level = w.now, w.measureSince(c.began), kv.LevelSites
+		o.now, o.elapsed, o.settings.Level = w.now, w.measureSince(c.began), w.level
 		c.view = nil
 		w.prepareMove(c, o, c.plan.chooseMove(o))
 	}
@@ -592,6 +623,7 @@ func TestSwitchoverModel(t *testing.T) {
 		"a former owner is fenced", "a handover by demote on a demoted store", "a handover by promote on a demoted store",
 		"a handover by promote on a standby store", "a handover by promote --force on a standby store",
 		"a former owner has kept its data", "a standby is copied", "a site is emptied", "a lagging standby is to be promoted",
+		"a new owner continues the archive", "a former owner follows from its own point",
 	} {
 		if require.IsFullScale(t) && seen[event] < seeds/10 {
 			t.Errorf("%q happened only %d times", event, seen[event])

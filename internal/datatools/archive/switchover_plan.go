@@ -174,14 +174,14 @@ func (p *startPlan) chooseMove(o *observation) move {
 		p.deferredAt = o.elapsed
 		return changeTo(o.toAwaitingBase())
 	}
-	return changeTo(o.toRole(roles.Applying))
+	return changeTo(o.toFollowing(o.newest))
 }
 
 // awaitBase is for a former primary that keeps its data for now. Its archiver makes it a standby.
 func (p *startPlan) awaitBase(o *observation) move {
 	switch {
 	case !o.newest.lacksOwnersPoint(), !o.report.KeepsData && o.elapsed-p.deferredAt > noticeDelay:
-		return changeTo(o.toRole(roles.Applying))
+		return changeTo(o.toFollowing(o.newest))
 	case p.wait, !o.report.KeepsData:
 		return o.awaitArchiver("the store keeps its data until the new primary has a restore point")
 	}
@@ -209,7 +209,8 @@ func (p *startPlan) awaitFollower(o *observation) move {
 
 // demotionPlan ends a primary's writes, and releases the archive once that has all of them.
 type demotionPlan struct {
-	sawDemoted bool
+	sawDemoted   bool
+	offeredPoint bool // to the store, which may decline it
 }
 
 const demotionAdvice = `The store refuses writes: run "dsctl standby demote" again, or undo it with "dsctl standby promote"`
@@ -256,7 +257,12 @@ func (p *demotionPlan) release(o *observation) move {
 	if o.final == 0 {
 		return move{kind: moveWait, reason: "commands are running, or jobs are unconfirmed", advice: demotionAdvice}
 	}
-	if o.newest.isPoint() && o.newest.Last >= o.final {
+	hasAllWrites := o.newest.isPoint() && o.newest.Last >= o.final
+	if hasAllWrites && o.settings.Level >= kv.LevelEdits && !p.offeredPoint {
+		p.offeredPoint = true
+		return changeTo(o.toResting(o.newest.Point))
+	}
+	if hasAllWrites {
 		return move{kind: moveHandOver, handover: handover{At: o.now}}
 	}
 	if o.report.Error != "" {

@@ -30,7 +30,7 @@ func (r *Report) addPromotion(s *ArchiveStatus) {
 		return
 	}
 	const say = "The archive has no restore point since the promotion"
-	const risk = "Until it has one, which usually needs a copy of all keys, this store's writes are neither backed up nor sent to a standby."
+	const risk = "Until it has one, which may need a copy of all keys, this store's writes are neither backed up nor sent to a standby."
 	if s.Error != "" {
 		r.Add(Problem{CodeArchiveNeedsBase, Needy, say, risk + " The archiver reports: " + s.describeError()})
 		return

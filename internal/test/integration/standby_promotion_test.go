@@ -15,6 +15,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/load"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/s3test"
+	"github.com/distributedstorage/ds/internal/test/sampledata"
 )
 
 // failIf returns a fault that only some requests meet.
@@ -160,6 +161,43 @@ func TestCalledOffSwitchoverNeedsNoBase(t *testing.T) {
 	}
 	require.Equal(t, strings.Count(next.process.Tail(1000), "loading the restore point"), 1)
 	old.expect(0, "", "archive verify "+location)
+}
+
+// Neither site uploads or reloads what both have, and every restore point stays whole.
+func TestSwitchoversCopyNothing(t *testing.T) {
+	t.Parallel()
+	location, ctx := t.TempDir(), t.Context()
+	old := startPrimary(t, location, nil)
+	require.NoError(t, old.db.FlushAll(ctx).Err())
+	const size = 4 << 20
+	require.NoError(t, old.db.Set(ctx, "large", drawIncompressible(size), time.Hour).Err())
+	data := sampledata.LevelSites("before")
+	data.Write(t, old.db)
+	old.setArchived("first")
+	next := startStandby(t, location, nil)
+	before := measureDirectory(t, location)
+
+	for round := range 2 {
+		w := old.startTransfers()
+		old.change("standby demote")
+		next.change("standby promote")
+		next.expectSwitched(old, w)
+		next.setArchived(fmt.Sprint("round", round))
+		old.change("standby start --wait")
+		old.awaitKey(fmt.Sprint("round", round))
+		data.Check(t, next.db)
+		old, next = next, old
+	}
+	if grown := measureDirectory(t, location) - before; grown > size/2 {
+		t.Errorf("the archive has grown by %d bytes", grown)
+	}
+	require.Equal(t, strings.Count(old.process.Tail(1000)+next.process.Tail(1000), "loading the restore point"), 1)
+	old.expect(0, "", "archive verify "+location)
+	third := startStandby(t, location, nil)
+	third.awaitKey("round1")
+	third.change("standby promote --force")
+	data.Check(t, third.db)
+	require.Equal(t, third.db.StrLen(ctx, "large").Val(), size)
 }
 
 func drawIncompressible(size int) []byte {

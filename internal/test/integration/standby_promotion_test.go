@@ -195,7 +195,8 @@ func TestSwitchoversCopyNothing(t *testing.T) {
 	old.expect(0, "", "archive verify "+location)
 	third := startStandby(t, location, nil)
 	third.awaitKey("round1")
-	third.change("standby promote --force")
+	old.change("standby demote")
+	third.change("standby promote")
 	data.Check(t, third.db)
 	require.Equal(t, third.db.StrLen(ctx, "large").Val(), size)
 }

@@ -46,7 +46,7 @@ func Decode(frame []byte, f *Frame) error {
 	*f = Frame{} // zeroes f in place; a literal with fields would be built and then copied
 	f.Seq, f.Type, f.Code, f.RequestID = le.Uint32(frame[8:]), Type(frame[12]), frame[13], le.Uint64(frame[16:])
 	f.NoSync, f.Uses, f.Own = frame[14]&flagNoSync != 0, frame[14]&flagUses != 0, frame[ownAt] == 1
-	f.Drains, f.Level = frame[14]&flagDrains != 0, kv.FormatLevel(frame[14]>>levelShift)
+	f.Drains, f.Delta, f.Level = frame[14]&flagDrains != 0, frame[14]&flagDelta != 0, kv.FormatLevel(frame[14]>>levelShift)
 	return decodeBody(frame[HeaderSize:], f)
 }
 

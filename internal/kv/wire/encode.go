@@ -33,6 +33,9 @@ func AppendUnsealed(dst []byte, f *Frame) []byte {
 	if f.Drains {
 		flags |= flagDrains
 	}
+	if f.Delta {
+		flags |= flagDelta
+	}
 	dst = append(dst, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, byte(f.Type), f.Code, flags, 0)
 	dst = le.AppendUint64(dst, f.RequestID)
 	return appendBody(dst, f)

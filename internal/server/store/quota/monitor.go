@@ -92,6 +92,18 @@ func (r *Monitor) CacheBytes() int64 {
 }
 
 const (
+	// Deltas may have 1/deltaKeyShare of the most memory for keys, and 1/deltaRoomShare of what the keys leave.
+	deltaKeyShare, deltaRoomShare = 16, 8
+	// maxDeltaBytes also applies without a memory limit.
+	maxDeltaBytes = 256 << 20
+)
+
+// DeltaBytes returns the memory up to which a volume may add deltas. It falls to 0 as the keys reach their limit.
+func (r *Monitor) DeltaBytes() int64 {
+	return max(0, min(maxDeltaBytes, r.maxKeys/deltaKeyShare, (r.memory.limit-r.memory.used)/deltaRoomShare))
+}
+
+const (
 	// minReleaseBytes is how far key memory must fall below its peak before memory is returned to the OS.
 	// That takes a forced garbage collection, which would not happen by itself while nothing is written.
 	minReleaseBytes = 4 << 20

@@ -13,11 +13,23 @@
 // A segment is a sequence of frames. Each frame is one atomic batch:
 //
 //	frame    | header | value | value | … | entry | entry | … |
-//	entry    a record (key and head), a removal, a flush, a GC horizon, the identity,
+//	entry    a record (key and head), an edit, a removal, a flush, a GC horizon, the identity,
 //	         the replica layout, or a link to the next segment
 //	header   a checksum of the header and entries, and one of the values; the segment
 //	         generation's magic number; the lengths; the LSN; the position up to which
 //	         the log was synced; a checksum of the volume's whole state
+//
+// # Edits
+//
+// From kv.LevelEdits on, a write that changes little of a value is logged as an edit (edit.go): its head, the position
+// of an earlier whole value of its key (the base), and a delta, which is empty if only the head has changed. A delta
+// always refers to the base, so a read takes one disk access. The next write's delta is composed with it, which needs
+// only the current value, from the value cache or the page cache. If that is in neither, the record is written whole.
+//
+// Deltas stay in memory and in checkpoints, like heads (deltas.go). They use a part of the memory that the keys leave.
+// Compaction writes an edited record whole, and also runs when the keys approach that memory. The price is that a new
+// expiry does not overwrite undetected corruption; the scrub finds that. Rejected: chains of deltas on disk, of which
+// each link is a disk access; comparing every write, which makes a SET of 2 kB a third slower.
 //
 // # Checkpoint and recovery
 //
@@ -59,7 +71,7 @@
 //
 // Salvage (salvage.go) copies what is readable to new files. It corrects single flipped bits, replaces lost
 // checkpoint chunks with the entries of all segments, and skips gaps in the log. A record whose newest value
-// is lost is dropped, and never replaced by an older one.
+// or base is lost is dropped, and never replaced by an older one.
 //
 // The keys that were written in a gap are unknown, so they keep their earlier state, and the loss is
 // reported. Rejected: dropping all records from before the gap, which costs most keys for one bad sector.

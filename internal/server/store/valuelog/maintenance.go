@@ -76,7 +76,7 @@ func (s *Store) Maintain() replica.Maintenance {
 		return replica.NoMaintenance
 	}
 	m := &s.maintenance
-	reclaims := m.garbageNearsWarning() || m.needsTrimming()
+	reclaims := m.garbageNearsWarning() || m.needsTrimming() || m.hasExcessDeltas()
 	if s.lowOnSpace() || reclaims {
 		m.pace(0)
 	}
@@ -165,7 +165,8 @@ func (m *maintenance) step() bool {
 	case m.needsTrimming():
 		m.trimLongestTail()
 	// most of the checkpointed keys are gone
-	case m.checkpointer.size > 2*(m.keydir.Size()+m.log.pool.minSize) && m.forceCheckpoint():
+	case m.checkpointer.size > 2*(m.checkpointer.countHeadMemory()+m.log.pool.minSize) && m.forceCheckpoint():
+	case m.hasExcessDeltas() && m.shedDeltas():
 	case rotated || m.needsCompaction():
 		return m.pickCompaction()
 	default:

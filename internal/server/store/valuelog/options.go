@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/delta"
 	"github.com/distributedstorage/ds/internal/server/store/quota"
 )
 
@@ -29,6 +30,9 @@ type Options struct {
 	// SegmentSize is the minimum size of a segment file, in bytes. Default: 4 MiB, or less on a disk below
 	// 4 GiB.
 	SegmentSize int64
+	// MinEditBytes is the length of the shortest whole value that is compared with the stored one. Default:
+	// delta.MinValue.
+	MinEditBytes int
 	// Logf receives messages for the operator. It is called concurrently, and repeatedly while a fault
 	// lasts. Default: discard.
 	Logf func(format string, args ...any)
@@ -46,6 +50,7 @@ func (o Options) withDefaults() Options {
 		o.FS = vfs.Default
 	}
 	o.Memory = cmp.Or(o.Memory, math.MaxInt64)
+	o.MinEditBytes = cmp.Or(o.MinEditBytes, delta.MinValue)
 	if o.Logf == nil {
 		o.Logf = func(string, ...any) {}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/delta"
 	"github.com/distributedstorage/ds/internal/kv/digest"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
@@ -19,6 +20,7 @@ type Store struct {
 	lock         io.Closer
 	maintenance  maintenance
 	warmup       warmup
+	editor       editor
 	compared     comparedBlocks
 	diskRoom     int64 // see measureOccupancy
 	diskID       uint64
@@ -116,8 +118,8 @@ func intact(h kv.Head, value []byte) bool {
 	return kv.Checksum(h.Kind, h.Expiry, value) == h.Checksum
 }
 
-// Locate returns the file and offset of a value, so that a test can corrupt it, and drops the value from
-// the caches. file is empty if there is no value.
+// Locate returns the file and offset of a stored byte of a value, so that a test can corrupt it, and drops the value
+// from the caches. file is empty if there is no value.
 func (s *Store) Locate(db kv.DB, key []byte) (file string, offset int64) {
 	hash := kv.HashKey(db, key)
 	stored, _ := s.keydir.Get(db, hash, key)
@@ -128,7 +130,8 @@ func (s *Store) Locate(db kv.DB, key []byte) (file string, offset int64) {
 	if i := slices.Index(s.warmup.images, s.log.segments[stored.At.Segment]); i >= 0 {
 		s.warmup.dropImage(i)
 	}
-	return s.log.pool.name(s.log.segments[stored.At.Segment].generation), int64(stored.At.Offset)
+	used := delta.FindCopied(s.log.deltas.find(stored.At))
+	return s.log.pool.name(s.log.segments[stored.At.Segment].generation), int64(stored.At.Offset) + int64(used)
 }
 
 func (s *Store) setCorrupt(db kv.DB, hash kv.Hash, key []byte, corrupt bool) {
@@ -185,6 +188,7 @@ func (s *Store) EarliestExpiry(p kv.Partition) int64 { return s.keydir.EarliestE
 // Capacity reports which writes the store accepts, and its memory and disk usage. It also runs maintenance
 // that is due.
 func (s *Store) Capacity() replica.Capacity {
+	s.editor.releaseBuffers()
 	s.maintenance.pace(0)
 	s.updateQuota(0)
 	s.log.pool.replenishIfFailed(s.log.segmentSize(0))
@@ -200,7 +204,7 @@ func (s *Store) Capacity() replica.Capacity {
 // updateQuota refreshes the usage figures and the cache limit, before bytes are written.
 func (s *Store) updateQuota(bytes int64) {
 	s.quota.Update(bytes, s.keydir.Size(), s.cache.Size()+s.warmup.size)
-	s.cache.SetLimit(s.quota.CacheBytes() - s.warmup.size)
+	s.cache.SetLimit(s.quota.CacheBytes() - s.warmup.size - s.log.deltas.memory)
 }
 
 // LSN returns the LSN of the latest batch.

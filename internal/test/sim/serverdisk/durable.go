@@ -68,7 +68,7 @@ func (v *durableVolume) Value(db kv.DB, key []byte) (kv.Head, []byte, bool) {
 }
 
 func (v *durableVolume) open(p *faultFS) (*valuelog.Store, error) {
-	o := valuelog.Options{FS: p, SegmentSize: segmentBytes, Synchronous: true, Random: bytes.NewReader(v.id[:])}
+	o := valuelog.Options{FS: p, SegmentSize: segmentBytes, Synchronous: true, MinEditBytes: 1, Random: bytes.NewReader(v.id[:])}
 	if v.id[1]%2 == 0 { // every other server runs without a value cache
 		o.CacheBytes = -1
 	}

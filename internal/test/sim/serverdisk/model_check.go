@@ -80,13 +80,27 @@ func (s *durableStore) Apply(batch []replica.Write, outcomes []replica.Outcome) 
 		return lsn, nil
 	}
 	s.outcomes = slices.Grow(s.outcomes[:0], len(batch))[:len(batch)]
-	if _, err := s.model.ApplyWithCapacity(s.faults.Capacity, batch, s.outcomes); err != nil {
+	if _, err := s.model.ApplyWithCapacity(s.faults.Capacity, s.spoilBases(batch), s.outcomes); err != nil {
 		return 0, err
 	}
 	assertSlicesEqual("outcomes", outcomes, s.outcomes, slices.Equal)
 	s.checkMarked(s.model.Level())
 	assertEqual("the apply sequence", lsn, s.model.LSN())
 	return lsn, nil
+}
+
+// spoilBases makes the model refuse all deltas while the engine's volume lacks their format level.
+func (s *durableStore) spoilBases(batch []replica.Write) []replica.Write {
+	if s.Level() >= kv.LevelEdits {
+		return batch
+	}
+	batch = slices.Clone(batch)
+	for i := range batch {
+		if batch[i].IsDelta() {
+			batch[i].Base.Checksum++
+		}
+	}
+	return batch
 }
 
 func (s *durableStore) Capacity() replica.Capacity { return s.faults.capacity() }

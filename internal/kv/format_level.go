@@ -14,7 +14,7 @@ const (
 	LevelCollections             // collections, their pages, and SWAPDB
 	LevelDocuments               // JSON documents and paged strings
 	LevelSites                   // the roles of a standby and of a demoted store; the journal's group rows; Bloom filters
-	LevelEdits                   // an archive that continues through a promotion
+	LevelEdits                   // deltas on the link and in the log; an archive with renewals, which continues through a promotion
 
 	NewestLevel = LevelEdits
 )
@@ -33,7 +33,7 @@ var traitsByLevel = [NewestLevel + 1]LevelTraits{
 	LevelCollections: {"0.3.0", "hashes, lists, sets and sorted sets", 8, 3, 4},
 	LevelDocuments:   {"0.5.0", "JSON documents and paged strings", 10, 4, 5},
 	LevelSites:       {"0.6.0", "search, Bloom filters and standby sites", 12, 5, 6},
-	LevelEdits:       {"0.7.0", "switchovers without a copy", 13, 6, 7},
+	LevelEdits:       {"0.7.0", "edits and switchovers without a copy", 13, 6, 7},
 }
 
 // Traits returns the description of a level up to NewestLevel.

@@ -33,6 +33,9 @@ const sitesChanges = `From level 3 on:
 
 // editsChanges says the same for kv.LevelEdits.
 const editsChanges = `From level 4 on:
+  - A new expiry or a small change of a long value writes only the change.
+  - The archive stores a new expiry without its value. Upgrade standby sites
+    and every dsctl that reads the archive first.
   - A switchover between two sites copies no keys.`
 
 // Help implements kong.HelpProvider.

@@ -6,6 +6,8 @@
 // last cut (position.go), and a catch-up scan adds the records that it has missed (scan.go). A hold on
 // tombstone GC lets that scan see deletions (hold.go). A base is the same scan for all versions.
 //
+// A write that changes only an expiry is fed without its value (renewal.go).
+//
 // A promoted standby continues the archive of the former primary (succession.go).
 //
 // A dump is a stream of its own with one base and one cut (dump.go). It ends with its connection, so it

@@ -17,7 +17,7 @@ type Action struct {
 	N    int64 // the other database of a swap, or the first partition to clear
 	Key  []byte
 
-	// These are for step.ApplySet, and all but Value for step.ApplyLost.
+	// These are for step.ApplySet, and all but Value for step.ApplyRenew and step.ApplyLost.
 	Type       kv.Type
 	Expiry     int64  // as in kv.Head, on the primary's expiry clock
 	WallOffset int64  // wall clock minus that clock
@@ -32,6 +32,8 @@ func (a *Action) Input() step.Input {
 	switch a.Kind {
 	case step.ApplySet:
 		in.N, in.M, in.Value = a.computeWallExpiry(), int64(a.Type), a.Value
+	case step.ApplyRenew:
+		in.N, in.Value = a.computeWallExpiry(), kv.Head{Kind: kv.Live, Type: a.Type, Expiry: a.Expiry, Checksum: a.Checksum}.Append(nil)
 	case step.ApplyLost:
 		in.Value, _ = binary.Append(nil, binary.LittleEndian, lostHead{a.Type, a.Expiry, a.WallOffset, a.Checksum})
 	}
@@ -86,6 +88,8 @@ func (a *Action) Validate() error {
 		return nil
 	case len(a.Key) > kv.MaxKey, isPage && !tree.IsPageKey(a.Key):
 		return errors.New("the key is malformed")
+	case a.Kind == step.ApplyRenew && (isPage || a.Type >= kv.Types || a.Type.HasExpiringFields() || a.Expiry < 0):
+		return errors.New("no such record is renewed")
 	case a.Kind != step.ApplySet:
 		return nil
 	case kv.Checksum(kv.Live, a.Expiry, a.Value) != a.Checksum:

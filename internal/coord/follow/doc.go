@@ -8,7 +8,8 @@
 //  3. The action of ForRecord for the newest record of each key and page, in any order and all at once.
 //  4. After all replies, and only if none was an error: step.SetRole with status.AtPoint.
 //
-// After any failure, the applier repeats the batch from the old point, to the same or a later one.
+// After any failure, the applier repeats the batch from the old point, to the same or a later one. If a
+// step.ApplyRenew has found no intact value, it reloads the standby instead.
 //
 // The standby assigns its own versions. That is safe because the feed never has an older record of a key in a later
 // segment, except for a tombstone of a key that is absent anyway. The simulator checks that.

@@ -41,6 +41,7 @@ type ApplyKind uint8
 const (
 	ApplySet       ApplyKind = iota // DB, Key, and Args as for command.PutRecord
 	ApplyDelete                     // DB, Key
+	ApplyRenew                      // DB, Key, and Args as for command.RenewRecord
 	ApplyLost                       // DB, Key, and what follow.Recover reads: the primary had no intact copy
 	ApplyFlush                      // DB, which may be AllDatabases
 	ApplySwap                       // DB, N

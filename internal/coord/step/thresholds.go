@@ -1,5 +1,7 @@
 package step
 
+import "github.com/distributedstorage/ds/internal/kv/delta"
+
 // Thresholds are the sizes at which the core takes another code path. No flag sets them. The simulator draws
 // tiny ones, so that a run with a few keys takes the paths of a large store.
 //
@@ -35,6 +37,8 @@ type Thresholds struct {
 	MinKeyWaits int
 	// MinBulkBytes is the size of the written values from which transactions use the journal one at a time.
 	MinBulkBytes int64
+	// MinDeltaValue is the length of the shortest value for which the servers get deltas, and the archive renewals.
+	MinDeltaValue int
 
 	// MaxQueuedPages is the number of pages queued for deletion at which the search for more garbage waits.
 	// The minimum is 2.
@@ -54,7 +58,7 @@ func defaultThresholds() Thresholds {
 		MaxStepWork: 500_000, MaxPendingWrites: 4096, MaxNarrowQueues: 1 << 14, WideChains: 1 << 20,
 		MinFilterKeys: 256, ListPageKeys: 4096,
 		MaxScannedKeys: 128, MaxTxnWindow: 1024, MaxExtensions: 4, MaxPageWaits: 8, MinKeyWaits: 8,
-		MaxStepCopyBytes: 256 << 10, MinBulkBytes: 2 << 20,
+		MaxStepCopyBytes: 256 << 10, MinBulkBytes: 2 << 20, MinDeltaValue: delta.MinValue,
 		MaxQueuedPages: 4096, MaxDeferredPages: 1 << 14, MaxMarkers: 1 << 17, MaxOpenSnapshots: 32,
 	}
 }

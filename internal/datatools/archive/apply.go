@@ -113,6 +113,8 @@ func encodeAction(a *follow.Action) []string {
 		return appendHead([]string{"DS", "APPLY", "SET", db, string(a.Key)}, a)
 	case step.ApplyDelete:
 		return []string{"DS", "APPLY", "DELETE", db, string(a.Key)}
+	case step.ApplyRenew:
+		return appendHead([]string{"DS", "APPLY", "RENEW", db, string(a.Key)}, a)
 	case step.ApplyLost:
 		return appendHead([]string{"DS", "APPLY", "LOST", db, string(a.Key)}, a)
 	case step.ApplyFlush:

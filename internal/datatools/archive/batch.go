@@ -9,10 +9,10 @@ import (
 // overheadBytes is the memory for a record in a batch, without its key and value.
 const overheadBytes = 200
 
-// batch holds the newest record of each key in memory.
+// batch holds the newest whole record and the newest renewal of each key in memory.
 type batch struct {
 	records []*record // in the order of their keys' arrival
-	byName  map[recordName]*record
+	byName  map[batchName]*record
 	bytes   int
 }
 
@@ -21,17 +21,24 @@ type recordName struct {
 	key string
 }
 
-func (b *batch) find(db kv.DB, key []byte) *record { return b.byName[recordName{db, string(key)}] }
+type batchName struct {
+	recordName
+	renewal bool
+}
+
+func (b *batch) find(db kv.DB, key []byte, renewal bool) *record {
+	return b.byName[batchName{recordName{db, string(key)}, renewal}]
+}
 
 // add copies a record whose value is in memory.
 func (b *batch) add(r *record) {
-	kept := b.find(r.DB, r.Key)
+	kept := b.find(r.DB, r.Key, r.Renewal)
 	if kept == nil {
 		if kept = new(record); b.byName == nil {
-			b.byName = map[recordName]*record{}
+			b.byName = map[batchName]*record{}
 		}
-		kept.DB, kept.Key = r.DB, bytes.Clone(r.Key)
-		b.byName[recordName{r.DB, string(r.Key)}], b.records = kept, append(b.records, kept)
+		kept.DB, kept.Key, kept.Renewal = r.DB, bytes.Clone(r.Key), r.Renewal
+		b.byName[batchName{recordName{r.DB, string(r.Key)}, r.Renewal}], b.records = kept, append(b.records, kept)
 		b.bytes += overheadBytes + 2*len(r.Key)
 	}
 	if r.replaces(kept) {

@@ -5,9 +5,9 @@
 // segments from a base on in temporary files, and presents the result as a dump. On a standby, Run reads
 // the archive instead of writing it, and Control changes a store's role.
 //
-// # Format 1
+// # Formats 1 and 2
 //
-// Every later release reads this format; testdata/format1.txt is an archive in it. Segments are immutable,
+// Every later release reads these formats; testdata has an archive in each. Segments are immutable,
 // and numbered from 1 without holes. Number 1234567 is named segments/0001/234/567.seg. Integers are
 // little-endian.
 //
@@ -17,7 +17,9 @@
 //	record   tag | kind u8 | type u8 | stored database u16 | version (10 bytes) | expiry i64 |
 //	         kv.Checksum u64 | length of the value u32 | length of the key u32 | key | value
 //
-// The tag is 'r', or 'd' for a record that was corrupt on every replica, whose value is left out. Values are
+// The tag is 'r', or 'd' for a record that was corrupt on every replica, whose value is left out. Format 2
+// adds 'n', for a renewal (renewal.go), which has the value of the key's newest whole record. Only a segment with a
+// renewal has that format. Values are
 // as the servers store them (package tree). Readers ignore unknown JSON fields, and refuse an unknown format
 // or type. So a new type needs no new format, and the points before its first record stay readable by earlier
 // releases. The first line holds for all formats, so a reader can tell a later one from damage.

@@ -136,8 +136,8 @@ func (t *lossTracker) admitRecord(r *record) (bool, error) {
 		return false, err
 	}
 	if dump.ShapeOf(r.Head.Type.Visible()) == dump.Whole {
-		r.Damaged = r.Head.Length > 0 // the encoding of a head without its value
-		if err := r.skipValue(); err != nil {
+		r.Renewal = false // its head suffices
+		if err := r.dropValue(); err != nil {
 			return false, err
 		}
 	}
@@ -149,7 +149,7 @@ func (t *lossTracker) hashKey(r *record) uint64 { return maphash.Bytes(t.seed, r
 // observeWrite marks the deletions that a record undoes.
 func (t *lossTracker) observeWrite(r *record) error {
 	d := t.deletions[t.hashKey(r)]
-	if d == nil {
+	if d == nil || r.Renewal { // which has followed a write
 		return nil
 	}
 	items, err := countItems(r)
@@ -268,7 +268,7 @@ func (p *Point) isFlushed(r *record) bool {
 
 // countItems returns the number of a collection's members, and at least 1. The value stays readable.
 func countItems(r *record) (int64, error) {
-	if dump.ShapeOf(r.Head.Type.Visible()) == dump.Whole || r.Head.Kind != kv.Live || r.Damaged {
+	if dump.ShapeOf(r.Head.Type.Visible()) == dump.Whole || r.Head.Kind != kv.Live || !r.hasValue() {
 		return 1, nil
 	}
 	value, err := r.cloneValue()

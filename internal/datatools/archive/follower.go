@@ -10,6 +10,7 @@ import (
 	roles "github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
@@ -214,7 +215,21 @@ func (f *follower) catchUp(s standing) error {
 		f.status.notef("loading the restore point %s", b.point.Mark)
 		from = place{Epoch: from.Epoch, Promotions: from.Promotions}
 	}
-	return cmp.Or(f.site.apply(b.point, from), err)
+	applyErr := f.site.apply(b.point, from)
+	if hasCode(applyErr, "NOVALUE") || hasCode(applyErr, fault.Corrupt.Prefix()) {
+		return cmp.Or(f.forgetPoint(), applyErr)
+	}
+	return cmp.Or(applyErr, err)
+}
+
+// forgetPoint makes the next batch a reload.
+func (f *follower) forgetPoint() (err error) {
+	f.hangUp()
+	f.site, err = dialSite(f.session, &f.Config, "CLAIM")
+	if err != nil || f.site.Role != roles.Applying {
+		return err
+	}
+	return f.site.setRole(roles.Applying, place{Epoch: f.site.place.Epoch, Promotions: f.site.place.Promotions})
 }
 
 func (f *follower) checkArchive(s standing) error {

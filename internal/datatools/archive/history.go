@@ -120,7 +120,7 @@ func (h *historyReader) addRecord(r *record) (bool, error) {
 // outlineRecord returns a record whose value has only the size and the tree of r.
 func outlineRecord(r *record) *record {
 	size, id := uint64(r.Head.Length), tree.ID(0)
-	if r.Head.Type != kv.TypeString && r.stream == nil {
+	if r.Head.Type != kv.TypeString && r.stream == nil && !r.Renewal {
 		size += uint64(tree.Bytes(r.value))
 		id = tree.Of(r.value)
 	}

@@ -28,9 +28,10 @@ type image struct {
 	// retains, unless nil, selects the records that stay when add merges all files.
 	retains func(*record) bool
 
-	recent batch
-	pool   *scratch.Pool // nil until there is a file
-	files  []*sortedFile // by descending level
+	hasRenewals bool // since the last reset
+	recent      batch
+	pool        *scratch.Pool // nil until there is a file
+	files       []*sortedFile // by descending level
 }
 
 func (m *image) reset() {
@@ -38,10 +39,11 @@ func (m *image) reset() {
 	if m.pool != nil {
 		m.pool.Close()
 	}
-	m.pool, m.files = nil, nil
+	m.pool, m.files, m.hasRenewals = nil, nil, false
 }
 
 func (m *image) add(r *record) error {
+	m.hasRenewals = m.hasRenewals || r.Renewal
 	if r.stream != nil {
 		if err := m.spill(r); err != nil {
 			return err
@@ -103,13 +105,16 @@ func (m *image) compact(keep func(*record) bool) error {
 }
 
 // mergeFiles replaces the files from an index on with one. It has the records that keep selects; nil selects
-// all.
+// all. keep is only for all files, and sees the renewals joined.
 func (m *image) mergeFiles(from int, keep func(*record) bool) error {
 	var cursors []cursor
 	for _, f := range m.files[from:] {
 		cursors = append(cursors, f.drain())
 	}
 	next := recordOrder.Merge(cursors[0], recordOrder.Merge(cursors[1:]...)) // the first file may have most of the records
+	if keep != nil {
+		next = joinRenewals(next)
+	}
 	merged, err := writeSortedFile(m.pool, func() (*record, error) {
 		for m.ctx.Err() == nil {
 			r, err := next()
@@ -131,9 +136,28 @@ func (m *image) mergeFiles(from int, keep func(*record) bool) error {
 
 // find returns a key's record, or nil. It is valid until the next call.
 func (m *image) find(db kv.DB, key []byte) (*record, error) {
-	newest := m.recent.find(db, key)
+	var renewal *record
+	if m.hasRenewals {
+		found, err := m.findNewest(db, key, true)
+		if err != nil {
+			return nil, err
+		}
+		if found != nil { // the next search reuses it
+			renewal = &record{Record: found.Record}
+			renewal.Key = bytes.Clone(key)
+		}
+	}
+	whole, err := m.findNewest(db, key, false)
+	if err != nil {
+		return nil, err
+	}
+	return join(renewal, whole)
+}
+
+func (m *image) findNewest(db kv.DB, key []byte, renewal bool) (*record, error) {
+	newest := m.recent.find(db, key, renewal)
 	for _, f := range m.files {
-		if r, err := f.find(db, key); err != nil {
+		if r, err := f.find(db, key, renewal); err != nil {
 			return nil, err
 		} else if r != nil && (newest == nil || r.replaces(newest)) {
 			newest = r
@@ -152,7 +176,7 @@ func (m *image) scan(first, last kv.DB, prefix []byte) cursor {
 	}
 	outside := func(r *record) bool { return r.DB < first || r.DB > last || !bytes.HasPrefix(r.Key, prefix) }
 	recent := sortRecords(slices.DeleteFunc(slices.Clone(m.recent.records), outside))
-	next := recordOrder.Merge(append(seekAll(m.files, first, prefix), recent)...)
+	next := joinRenewals(recordOrder.Merge(append(seekAll(m.files, first, prefix), recent)...))
 	return func() (*record, error) {
 		r, err := next()
 		if r == nil || outside(r) {

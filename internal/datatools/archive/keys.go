@@ -107,7 +107,7 @@ func (p *Point) SkipDamaged() (keys []DamagedKey, err error) {
 }
 
 func (p *Point) checkIntact(r *record) error {
-	if r.Damaged {
+	if !r.hasValue() {
 		return p.describeDamage(r.DB, r.Key, "corrupt")
 	} else if r.Head.Type == kv.TypeString {
 		return nil
@@ -134,7 +134,7 @@ func (p *Point) describeDamage(stored kv.DB, key []byte, cause string) DamagedKe
 
 // convert returns the key of a record that exists at the point.
 func (p *Point) convert(r *record) (*dump.Record, error) {
-	if r.Damaged {
+	if !r.hasValue() {
 		return nil, p.describeDamage(r.DB, r.Key, "corrupt")
 	}
 	env := command.Env{Now: p.cut.Time, WallOffset: p.cut.WallOffset + p.Shift.Milliseconds()}

@@ -75,20 +75,32 @@ func (l *loader) loadKeys() error {
 }
 
 // admitRecord reports whether the target needs a record. Of one that has expired by then it keeps only the
-// head, which hides the earlier versions as a tombstone does.
+// head, which hides the earlier versions as a tombstone does, unless it may be renewed.
 func (l *loader) admitRecord(r *record) (bool, error) {
 	selected, err := l.selectsRecord(r)
 	if !selected {
 		return false, err
 	}
-	if !r.Head.LiveAt(l.cut.Time) {
-		r.Damaged = r.Head.Length > 0 // the encoding of a head without its value
-		return true, r.skipValue()
+	if !l.needsValue(r) {
+		return true, r.dropValue()
 	}
 	if l.dropped > 0 && r.Head.Version.Seq <= l.dropped {
 		return false, errLateRecord
 	}
 	return true, nil
+}
+
+// needsValue reports whether a record exists at the target, or a segment up to that may renew it.
+func (l *loader) needsValue(r *record) bool {
+	p := l.point
+	if r.Head.LiveAt(l.cut.Time) {
+		return true
+	}
+	var now int64
+	if p.header != nil {
+		now = p.header.Clock
+	}
+	return p.Segment < l.target.LastRenewal && r.mayBeRenewed(now)
 }
 
 func (l *loader) selectsRecord(r *record) (bool, error) {
@@ -107,7 +119,13 @@ func (l *loader) selectsRecord(r *record) (bool, error) {
 // nevertheless, the load starts again and keeps all tombstones.
 func (l *loader) retainRecord(r *record) bool {
 	applied := l.point.header
-	if r.Head.LiveAt(l.cut.Time) || applied == nil || r.Head.Version.Seq > applied.Last {
+	if l.needsValue(r) {
+		return true
+	}
+	if r.Head.Kind == kv.Live {
+		r.Damaged, r.value, r.stream = r.Head.Length > 0 && !r.Renewal, nil, nil
+	}
+	if applied == nil || r.Head.Version.Seq > applied.Last {
 		return true
 	}
 	lastScanEnd := max(l.target.Base.End.Segment, l.target.Since.Segment)
@@ -141,7 +159,7 @@ func (l *loader) loadPages() error {
 // listTrees returns the sorted trees of the selected collections.
 func (p *Point) listTrees() (trees []tree.ID, err error) {
 	err = p.visitRecords(p.image.scan(0, lastDatabase, nil), func(r *record) error {
-		if r.Head.Type == kv.TypeString || r.Damaged {
+		if r.Head.Type == kv.TypeString || !r.hasValue() {
 			return nil
 		}
 		value, err := r.cloneValue()

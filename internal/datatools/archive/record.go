@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	tagRecord, tagDamaged, tagCut = 'r', 'd', 'c'
+	tagCut = 'c'
 	// headBytes is the length of a record without its key and value.
 	headBytes = 5 + kv.VersionSize + 8 + 8 + 4 + 4
 	// largeBytes is the length above which a value is streamed.
@@ -37,6 +37,26 @@ func (r *record) compareKey(db kv.DB, key []byte) int {
 	return bytes.Compare(r.Key, key)
 }
 
+// compare orders records by database and key. A renewal precedes the whole record of its key.
+func (r *record) compare(o *record) int {
+	order := r.compareKey(o.DB, o.Key)
+	switch {
+	case order != 0 || r.Renewal == o.Renewal:
+		return order
+	case r.Renewal:
+		return -1
+	}
+	return 1
+}
+
+func (r *record) hasValue() bool { return !r.Damaged && !r.Renewal }
+
+// dropValue leaves the head of a record, which hides the earlier versions.
+func (r *record) dropValue() error {
+	r.Damaged = r.Head.Length > 0 && !r.Renewal // the encoding of a head without its value
+	return r.skipValue()
+}
+
 // replaces reports whether r counts instead of another record of its key.
 func (r *record) replaces(o *record) bool {
 	order := r.Head.Compare(o.Head)
@@ -46,11 +66,8 @@ func (r *record) replaces(o *record) bool {
 func (r *record) encodedBytes() int64 { return int64(headBytes + len(r.Key) + r.ValueBytes()) }
 
 func (r *record) write(w *bufio.Writer) error {
-	h, tag := &r.Head, byte(tagRecord)
-	if r.Damaged {
-		tag = tagDamaged
-	}
-	b := le.AppendUint16(append(w.AvailableBuffer(), tag, byte(h.Kind), byte(h.Type)), uint16(r.DB))
+	h := &r.Head
+	b := le.AppendUint16(append(w.AvailableBuffer(), r.Tag(), byte(h.Kind), byte(h.Type)), uint16(r.DB))
 	b = le.AppendUint64(le.AppendUint64(h.Version.Append(b), uint64(h.Expiry)), h.Checksum)
 	b = le.AppendUint32(le.AppendUint32(b, h.Length), uint32(len(r.Key)))
 	if _, err := w.Write(append(b, r.Key...)); err != nil {
@@ -72,13 +89,13 @@ func (r *record) readHead(in *bufio.Reader) error {
 	if err != nil {
 		return err
 	}
-	r.Damaged, r.DB = b[0] == tagDamaged, kv.DB(le.Uint16(b[3:]))
+	r.DB = kv.DB(le.Uint16(b[3:]))
 	r.Head = kv.Head{
 		Kind: kv.Kind(b[1]), Type: kv.Type(b[2]), Version: kv.DecodeVersion(b[5:]),
 		Expiry: int64(le.Uint64(b[15:])), Checksum: le.Uint64(b[23:]), Length: le.Uint32(b[31:]),
 	}
 	keyBytes := le.Uint32(b[35:])
-	if b[0] != tagRecord && !r.Damaged || keyBytes > kv.MaxKey {
+	if !r.SetTag(b[0]) || keyBytes > kv.MaxKey {
 		return errMalformed
 	}
 	if err := r.checkType(); err != nil {
@@ -110,7 +127,7 @@ func (r *record) readValue(in io.Reader) error {
 	}
 	r.value = slices.Grow(r.value[:0], n)[:n]
 	_, err := io.ReadFull(in, r.value)
-	if err == nil && !r.Damaged && h.Kind == kv.Live && kv.Checksum(h.Kind, h.Expiry, r.value) != h.Checksum {
+	if err == nil && r.hasValue() && h.Kind == kv.Live && kv.Checksum(h.Kind, h.Expiry, r.value) != h.Checksum {
 		return errChecksum
 	}
 	return err

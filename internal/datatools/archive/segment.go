@@ -15,11 +15,12 @@ import (
 )
 
 const (
-	magic          = "DSAR"
-	format         = 1
-	prefixBytes    = len(magic) + 2 + 4
-	maxHeaderBytes = 16 << 10 // with the prefix and the checksum
-	windowBytes    = 4 << 20  // of zstd, at most
+	magic = "DSAR"
+	// Only a segment with renewals has the later format.
+	firstFormat, renewalFormat = 1, 2
+	prefixBytes                = len(magic) + 2 + 4
+	maxHeaderBytes             = 16 << 10 // with the prefix and the checksum
+	windowBytes                = 4 << 20  // of zstd, at most
 
 	segmentDir, segmentSuffix = "segments/", ".seg"
 	directorySegments         = 1000 // as segmentName groups them
@@ -74,6 +75,10 @@ type trailer struct {
 // seal returns the bytes before the body, and sets the header's checksum.
 func (h *header) seal() []byte {
 	text, _ := json.Marshal(h) // cannot fail
+	format := uint16(firstFormat)
+	if h.LastRenewal == h.Segment {
+		format = renewalFormat
+	}
 	b := append(le.AppendUint32(le.AppendUint16([]byte(magic), format), uint32(len(text))), text...)
 	sum := sha256.Sum256(b)
 	h.sum = sum[:]
@@ -100,7 +105,7 @@ func decodeHeader(r io.Reader, n int64) (*header, error) {
 	switch {
 	case !bytes.Equal(h.sum, buf.Bytes()):
 		return nil, fmt.Errorf("%w: the checksum of its header is wrong", ErrDamaged)
-	case version != format:
+	case version != firstFormat && version != renewalFormat:
 		return nil, fmt.Errorf("%w: it has format %d", ErrTooNew, version)
 	case json.Unmarshal(b[prefixBytes:], h) != nil || !h.linksBackward():
 		return nil, fmt.Errorf("%w: its header is malformed", ErrDamaged)

@@ -37,9 +37,9 @@ type indexEntry struct {
 
 type cursor = merge.Cursor[record]
 
-// recordOrder keeps the newest record of each key.
+// recordOrder keeps the newest whole record and the newest renewal of each key.
 var recordOrder = merge.Order[record]{
-	Compare:  func(a, b *record) int { return a.compareKey(b.DB, b.Key) },
+	Compare:  (*record).compare,
 	Replaces: (*record).replaces,
 }
 
@@ -88,10 +88,13 @@ func (f *sortedFile) addToIndex(r *record) {
 	f.index = append(f.index, indexEntry{r.DB, bytes.Clone(shortenKey(r.Key)), f.size})
 }
 
-// find returns a key's record, or nil. It is valid until the next call.
-func (f *sortedFile) find(db kv.DB, key []byte) (*record, error) {
+// find returns a key's renewal or its whole record, or nil. It is valid until the next call.
+func (f *sortedFile) find(db kv.DB, key []byte, renewal bool) (*record, error) {
 	r, err := f.finder.seek(f, db, key).next()
-	if r == nil || r.compareKey(db, key) != 0 {
+	if r != nil && r.Renewal && !renewal {
+		r, err = f.finder.next()
+	}
+	if r == nil || r.Renewal != renewal || r.compareKey(db, key) != 0 {
 		return nil, err
 	}
 	return r, err

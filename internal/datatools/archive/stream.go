@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/changes"
 	"github.com/distributedstorage/ds/internal/ops/health"
 )
@@ -202,11 +203,21 @@ func (s *stream) fill() error {
 	return err
 }
 
+// acceptsRenewals reports whether the archive may have segments that release 0.6 can't read. The settings may be
+// those of an earlier stream until this one has had a cut.
+func (s *stream) acceptsRenewals() bool {
+	isKnown := s.filter.stored != nil && !s.lacksSettings
+	return isKnown && s.writer.settings.Level >= kv.LevelEdits && !s.spool.last.Load().Handover.Outdated
+}
+
 // readFeed adds one reply to s.feed.
 func (s *stream) readFeed() error {
 	words := []string{"DS", "FEED", "READ", s.uploaded.Load().feedPosition()}
 	if s.suspended {
 		words = append(words, "NOSCAN")
+	}
+	if s.acceptsRenewals() {
+		words = append(words, "RENEWALS")
 	}
 	n, err := fetchFeed(s.conn, &s.feed.unread, words...)
 	s.pacer.read += n

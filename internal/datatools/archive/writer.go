@@ -17,14 +17,15 @@ import (
 
 // segmentWriter turns records and cuts into the segments of a spool. After an error it can only be closed.
 type segmentWriter struct {
-	spool    *spool
-	keep     Keep
-	settings health.SiteSettings // for the next header
-	recent   batch
-	out      *bufio.Writer
-	encoder  *zstd.Encoder
-	sum      hash.Hash
-	body     *scratch.File // the header precedes the body, but is known only after it
+	spool      *spool
+	keep       Keep
+	settings   health.SiteSettings // for the next header
+	hasRenewal bool                // since the last cut
+	recent     batch
+	out        *bufio.Writer
+	encoder    *zstd.Encoder
+	sum        hash.Hash
+	body       *scratch.File // the header precedes the body, but is known only after it
 }
 
 func newSegmentWriter(s *spool) (*segmentWriter, error) {
@@ -43,6 +44,7 @@ func newSegmentWriter(s *spool) (*segmentWriter, error) {
 func (w *segmentWriter) close() { _ = w.body.Close() }
 
 func (w *segmentWriter) addRecord(r *record) error {
+	w.hasRenewal = w.hasRenewal || r.Renewal
 	if r.stream != nil {
 		return r.write(w.out)
 	}
@@ -85,6 +87,9 @@ func (w *segmentWriter) addCut(cut *changes.Cut) error {
 	}
 	previous := w.spool.last.Load()
 	h := previous.follow(cut, size)
+	if w.hasRenewal {
+		h.LastRenewal, w.hasRenewal = h.Segment, false
+	}
 	h.Retention = new(w.keep.resolve(previous, max(h.At, h.Clock)))
 	h.Settings, h.BodySum = w.settings, w.sum.Sum(nil)
 	if err := w.spool.add(h, io.NewSectionReader(w.body, 0, size)); err != nil {

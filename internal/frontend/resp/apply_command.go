@@ -15,6 +15,7 @@ import (
 //
 //	DS APPLY SET database key type expiry offset checksum value
 //	DS APPLY DELETE database key
+//	DS APPLY RENEW database key type expiry offset checksum
 //	DS APPLY LOST database key type expiry offset checksum
 //	DS APPLY FLUSH database
 //	DS APPLY SWAP database other
@@ -48,6 +49,9 @@ func parseAction(name []byte, args [][]byte) (a follow.Action, ok bool) {
 		ok = parseHead(&a, args[2:])
 	case command.EqualFold(name, "delete") && len(args) == 2:
 		a.Kind, a.Key = step.ApplyDelete, args[1]
+	case command.EqualFold(name, "renew") && len(args) == 6:
+		a.Kind, a.Key = step.ApplyRenew, args[1]
+		ok = parseHead(&a, args[2:])
 	case command.EqualFold(name, "lost") && len(args) == 6:
 		a.Kind, a.Key = step.ApplyLost, args[1]
 		ok = parseHead(&a, args[2:])

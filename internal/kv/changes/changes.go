@@ -65,25 +65,39 @@ type Record struct {
 	// Damaged means that the value is corrupt on every replica. An intact record with the same head counts
 	// instead.
 	Damaged bool
+	// Renewal means that the value is that of the key's previous record, which precedes this one in the feed.
+	Renewal bool
 }
 
 // ValueBytes returns the length of the value that follows the record in the feed.
 func (r *Record) ValueBytes() int {
-	if r.Damaged {
+	if r.Damaged || r.Renewal {
 		return 0
 	}
 	return int(r.Head.Length)
 }
 
-const tagRecord, tagDamaged, tagCut = 'r', 'd', 'c'
+const tagRecord, tagDamaged, tagRenewal, tagCut = 'r', 'd', 'n', 'c'
+
+// Tag returns the first byte of the encoded record.
+func (r *Record) Tag() byte {
+	switch {
+	case r.Renewal:
+		return tagRenewal
+	case r.Damaged:
+		return tagDamaged
+	}
+	return tagRecord
+}
+
+// SetTag is the inverse of Tag. It reports whether the byte is that of a record.
+func (r *Record) SetTag(tag byte) bool {
+	r.Damaged, r.Renewal = tag == tagDamaged, tag == tagRenewal
+	return tag == r.Tag()
+}
 
 // Append appends the record to the feed, without its value.
-func (r *Record) Append(b []byte) []byte {
-	if r.Damaged {
-		return wire.AppendEntry(append(b, tagDamaged), &r.Entry)
-	}
-	return wire.AppendEntry(append(b, tagRecord), &r.Entry)
-}
+func (r *Record) Append(b []byte) []byte { return wire.AppendEntry(append(b, r.Tag()), &r.Entry) }
 
 // Append appends the cut to the feed.
 func (c *Cut) Append(b []byte) []byte {
@@ -131,11 +145,11 @@ func Decode(b []byte, r *Record) (cut *Cut, n int, err error) {
 		}
 		cut, err = decodeCut(&decoder{rest: b[cutHeader:end]})
 		return cut, int(end), err
-	case b[0] != tagRecord && b[0] != tagDamaged:
+	case !r.SetTag(b[0]):
 		return nil, 0, ErrMalformed
 	}
 	rest, ok := wire.NextEntry(b[1:], &r.Entry)
-	if r.Damaged = b[0] == tagDamaged; !ok {
+	if !ok {
 		return nil, 0, nil
 	} else if !r.Head.Valid() {
 		return nil, 0, ErrMalformed

@@ -22,7 +22,11 @@ type FeedClient interface {
 
 // FeedRequest returns an action of DS FEED.
 func FeedRequest(action int64, position []byte) step.Input {
-	return step.Input{Kind: step.InRequest, Op: step.OpFeed, Conn: FeedConn, Args: command.Args{N: action, Value: position}}
+	in := step.Input{Kind: step.InRequest, Op: step.OpFeed, Conn: FeedConn, Args: command.Args{N: action, Value: position}}
+	if action == step.FeedRead {
+		in.M = step.FeedRenewals
+	}
+	return in
 }
 
 // DumpRequest returns an action of DS SNAPSHOT ALL.
@@ -48,7 +52,7 @@ type Segment struct {
 	Records []*Archived
 }
 
-// Archived is a record with its value.
+// Archived is a record with its value, which a renewal has too.
 type Archived struct {
 	changes.Record
 	Value []byte
@@ -101,7 +105,11 @@ func (a *Archive) Append(b []byte, stored func(Segment)) error {
 		if n == 0 || err != nil || end > len(a.unread) {
 			return err
 		}
-		switch r.Value, a.unread = a.unread[n:end], a.unread[end:]; {
+		r.Value, a.unread = a.unread[n:end], a.unread[end:]
+		if r.Renewal {
+			r.Value = a.findValue(Name{r.DB, string(r.Key)})
+		}
+		switch {
 		case cut != nil:
 			s := Segment{cut, a.pending}
 			a.store(s)
@@ -113,6 +121,18 @@ func (a *Archive) Append(b []byte, stored func(Segment)) error {
 		}
 	}
 	return nil
+}
+
+// findValue returns the value of a name's newest record so far, in the newest base.
+func (a *Archive) findValue(name Name) []byte {
+	newest := Image{name: a.Image[name]}
+	if a.NextBase != nil {
+		newest[name] = a.NextBase[name]
+	}
+	if newest.merge(a.pending); newest[name] == nil {
+		return nil
+	}
+	return newest[name].Value
 }
 
 func (a *Archive) store(s Segment) {

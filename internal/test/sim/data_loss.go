@@ -1,9 +1,14 @@
 package sim
 
 import (
+	"bytes"
+	"slices"
+
 	"github.com/distributedstorage/ds/internal/coord/rows"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/delta"
 	"github.com/distributedstorage/ds/internal/kv/placement"
+	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/test/sim/journaldisk"
 	"github.com/distributedstorage/ds/internal/test/sim/serverdisk"
@@ -23,15 +28,42 @@ type DiskObserver interface {
 }
 
 func (f gcObserver) Apply(batch []replica.Write, outcomes []replica.Outcome) (replica.LSN, error) {
-	for i := range batch {
+	whole := f.expandDeltas(batch)
+	for i := range whole {
 		if o := f.s.w.Disks; o != nil {
-			o.Writing(&batch[i])
+			o.Writing(&whole[i])
 		}
 		if onWrite := f.s.w.OnWrite; onWrite != nil {
-			onWrite(&batch[i])
+			onWrite(&whole[i])
 		}
 	}
 	return f.Store.Apply(batch, outcomes)
+}
+
+// expandDeltas returns the batch with whole values, and without the deltas whose base the server lacks. Its
+// reads let the engine find a corrupt base, because the checkers count an acknowledged record as intact.
+func (f gcObserver) expandDeltas(batch []replica.Write) (whole []replica.Write) {
+	if !slices.ContainsFunc(batch, func(w replica.Write) bool { return w.IsDelta() }) {
+		return batch
+	}
+	for _, w := range batch {
+		if !w.IsDelta() {
+			whole = append(whole, w)
+			continue
+		}
+		f.s.w.Deltas++
+		head, base, _, status := f.Read(w.DB, w.Key, nil)
+		for _, earlier := range whole {
+			if earlier.DB == w.DB && bytes.Equal(earlier.Key, w.Key) && earlier.Head.Newer(head) {
+				head, base, status = earlier.Head, earlier.Value, wire.StatusOK
+			}
+		}
+		if status == wire.StatusOK && w.FollowsFrom(head) {
+			w.Value, w.Base = delta.Apply(nil, base, w.Value), wire.Base{}
+			whole = append(whole, w)
+		}
+	}
+	return whole
 }
 
 func (s *Server) losingVolume(older serverdisk.Volume) {

@@ -69,6 +69,12 @@ func (p *Point) ListChanges(from *Point) []*Archived {
 	})
 }
 
+// hasValueSince reports whether the segments after an earlier point have a whole record for the key of r.
+func (p *Point) hasValueSince(from *Point, r *Archived) bool {
+	isWhole := func(o *Archived) bool { return !o.Renewal && o.DB == r.DB && slices.Equal(o.Key, r.Key) }
+	return slices.ContainsFunc(p.Segments[len(from.Segments):], func(s Segment) bool { return slices.ContainsFunc(s.Records, isWhole) })
+}
+
 // Batch is the requests that move a standby to a restore point, in stages. An applier sends a stage once all
 // requests of the previous one have succeeded.
 type Batch [][]step.Input
@@ -100,7 +106,9 @@ func (p *Point) PlanBatch(state *status.Standby, from *Point, place []byte) (Bat
 	}
 	var records []step.Input
 	for _, r := range p.ListChanges(from) {
-		a, needed := follow.ForRecord(p.Cut, &r.Record)
+		record := r.Record
+		record.Renewal = r.Renewal && from != nil && !p.hasValueSince(from, r)
+		a, needed := follow.ForRecord(p.Cut, &record)
 		if !needed {
 			continue
 		}

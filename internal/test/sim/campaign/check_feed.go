@@ -44,6 +44,9 @@ func (fc *feedChecker) checkSegment(rt *sim.Router, s sim.Segment) {
 	core := fc.cores[rt.Incarnation()]
 	for _, r := range s.Records {
 		fc.changes++
+		if r.Renewal {
+			fc.cover(stateFeedRenewal)
+		}
 		fc.checkDurable(core, s.Cut, r)
 	}
 	fc.tracef("feed: cut %06b at %v", s.Flags, kv.Version{Seq: s.Last})

@@ -66,9 +66,10 @@ type standby struct {
 	claimant collectionClient // the latest of them whose claim has succeeded
 	batches  int              // that have reached their points
 
-	following bool // the store has confirmed that it is a standby
-	promoting bool // appliers promote it once it has the last point
-	promoted  bool
+	following  bool // the store has confirmed that it is a standby
+	promoting  bool // appliers promote it once it has the last point
+	promoted   bool
+	lacksValue bool // see noteMissingValue
 
 	backup    func(*sim.Router) // restores an old copy of the journal; may be nil
 	wiped     bool              // a server has lost its volume since the site was last at rest

@@ -128,6 +128,9 @@ func findPoint(state *status.Standby) int {
 func (sb *standby) findStart(a *applier) *sim.Point {
 	from, points := findPoint(a.state), sb.readers.points
 	if from < 0 {
+		sb.lacksValue = false
+	}
+	if from < 0 || sb.lacksValue {
 		return nil
 	}
 	for _, p := range points[from:] {
@@ -169,16 +172,31 @@ func (sb *standby) sendAsApplier(a *applier, in step.Input) {
 		case rp.Code == step.ReplyFault || rp.Code == command.Error:
 			sb.tracef("applier %d fails: %s%s", a.client.conn, rp.Fault.Prefix(), rp.Text)
 			a.failed = true
+			if rp.Text == command.ErrNoValue {
+				sb.noteMissingValue(&in)
+			}
 		case deposed:
 			sb.failf("STANDBY", "", "a deposed applier's request succeeds: operation %d, action %d", in.Op, in.Apply)
 		case in.Op == step.OpStandby:
 			sb.handleState(a, body)
+		case in.Apply == step.ApplyRenew:
+			sb.cover(stateStandbyRenewed)
 		case in.Apply == step.ApplySwap:
 			sb.cover(stateStandbySwapped)
 		case in.Apply == step.ApplyFlush && in.DB != step.AllDatabases:
 			sb.cover(stateStandbyFlushed)
 		}
 	})
+}
+
+// noteMissingValue makes the next batch a reload. Only a read that has stored the key's expiry, or a lost
+// volume, explains that a renewal finds no value.
+func (sb *standby) noteMissingValue(in *step.Input) {
+	sb.lacksValue = true
+	wasReread := len(sb.records.permits[rereadOf(string(in.Key))]) > 0
+	if !wasReread && !sb.records.lostVolume {
+		sb.failf("STANDBY", string(in.Key), "the standby lacks the value of %q, which is renewed", in.Key)
+	}
 }
 
 // handleState handles the reply to a claim or to a change of the role.

@@ -279,3 +279,24 @@ func TestSwitchoversWithTheLastRelease(t *testing.T) {
 		old, next = next, old
 	}
 }
+
+// Only the lost site knows of an unconfirmed job, as docs/standby.md warns.
+func TestForcedPromotionReturnsNoUnconfirmedJob(t *testing.T) {
+	t.Parallel()
+	location, ctx := t.TempDir(), t.Context()
+	flags := []string{"--redeliver", "jobs", "--redeliver-window", "1h"}
+	old := startPrimary(t, location, nil, flags...)
+	next := startSite(t, location, nil, append(flags, "--standby", "true")...)
+	require.NoError(t, old.db.RPush(ctx, "jobs", "taken", "waiting").Err())
+	require.Equal(t, old.db.LPop(ctx, "jobs").Val(), "taken")
+	require.NoError(t, old.set("popped"))
+	next.awaitKey("popped")
+	old.process.Kill()
+
+	next.change("standby promote --force")
+	require.NoError(t, next.set("promoted"))
+	require.Equal(t, fmt.Sprint(next.db.LRange(ctx, "jobs", 0, -1).Val()), "[waiting]")
+
+	old.start() // shows that the job was unconfirmed
+	require.Eventually(t, "the job at the old site", func() bool { return old.db.LIndex(ctx, "jobs", 0).Val() == "taken" })
+}

@@ -63,14 +63,19 @@ func (s *scenario) upgradeFormat() {
 	s.Helper()
 	s.until("the level has not risen by itself", func(ctx context.Context) (bool, string) {
 		out := tryDsctl(ctx, s.Clients(), "status")
-		isAtLevel2 := knowsDocuments(s.T) && strings.Contains(out, "format: level 2")
-		return strings.Contains(out, "format: level 0") || strings.Contains(out, "format: level 1") || isAtLevel2, out
+		for level := range max(findLastLevel(s.T), kv.LevelCollections) + 1 {
+			if strings.Contains(out, fmt.Sprint("format: level ", int(level))) {
+				return true, out
+			}
+		}
+		return false, out
 	})
 	mayLoseReply := len(s.Routers) > 1 // to an election, after which the request is repeated
 	s.until("dsctl raises the format level", func(context.Context) (bool, string) {
 		out := tryDsctl(s.ctx, s.Clients(), "upgrade-format", "--timeout", "1m")
-		isRepeated := mayLoseReply && strings.Contains(out, "The format level is already 3")
-		return isRepeated || strings.Contains(out, "The format level is now 3"), out
+		newest := fmt.Sprint(int(kv.NewestLevel))
+		isRepeated := mayLoseReply && strings.Contains(out, "The format level is already "+newest)
+		return isRepeated || strings.Contains(out, "The format level is now "+newest), out
 	})
 }
 
@@ -151,7 +156,7 @@ func TestLastReleaseRouterAndUpgradeFormat(t *testing.T) {
 }
 
 func TestLastReleaseContainerAndUpgradeFormat(t *testing.T) {
-	releaseWithoutDocuments(t)
+	releaseBelowNewestLevel(t)
 	old := releaseWithCommand(t, "archive")
 	t.Parallel()
 	dir := t.TempDir()
@@ -171,7 +176,7 @@ func TestLastReleaseContainerAndUpgradeFormat(t *testing.T) {
 	c.Kill()
 
 	require.NoError(t, oldProgram.Start())
-	require.Success(t)(oldProgram.WaitForLog(t.Context(), "written by release 0.6.0 or later"))
+	require.Success(t)(oldProgram.WaitForLog(t.Context(), "written by release "+kv.NewestLevel.Traits().Release+" or later"))
 	oldProgram.Kill()
 	c = startContainer(t, binaries, dir)
 	expectReplies(t, c.address, 0, map[string]string{"GET key": "value", "JSON.GET document": "[1]"})

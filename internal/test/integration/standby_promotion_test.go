@@ -300,3 +300,39 @@ func TestForcedPromotionReturnsNoUnconfirmedJob(t *testing.T) {
 	old.start() // shows that the job was unconfirmed
 	require.Eventually(t, "the job at the old site", func() bool { return old.db.LIndex(ctx, "jobs", 0).Val() == "taken" })
 }
+
+// The new primary continues the archive of the last release without a base. That release restores it and follows it.
+func TestLastReleaseFollowsAContinuedArchive(t *testing.T) {
+	release := releaseWithCommand(t, "standby")
+	t.Parallel()
+	former := startContainer(t, release, t.TempDir())
+	old := newSite(t, former.address, nil)
+	old.binaries = release
+	const size = 4 << 20
+	require.NoError(t, old.db.Set(t.Context(), "large", drawIncompressible(size), time.Hour).Err())
+	data := typesOfLastRelease(t, "before")
+	data.Write(t, old.db)
+	old.setArchived("first")
+	next := startStandby(t, former.archive, nil)
+	next.awaitKey("first")
+	before := measureDirectory(t, former.archive)
+
+	next.change("standby promote --force")
+	require.NoError(t, next.db.Del(t.Context(), "first").Err())
+	next.setArchived("second")
+	if grown := measureDirectory(t, former.archive) - before; grown > size/2 {
+		t.Errorf("the archive has grown by %d bytes", grown)
+	}
+	old.awaitStatus(1, "demoted")
+	old.change("standby start --discard --wait")
+	old.awaitKey("second")
+	old.expect(0, "", "archive verify "+former.archive)
+	restored := newSite(t, restoreToNewStore(t, release, former.archive), nil)
+	next.change("standby demote")
+	old.change("standby promote") // the check needs writes
+	for _, s := range []*site{old, restored} {
+		data.Check(t, s.db)
+		require.Equal(t, s.has("first"), false)
+		require.Equal(t, s.db.StrLen(t.Context(), "large").Val(), size)
+	}
+}

@@ -87,6 +87,7 @@ func (c *Core) Standby() status.Standby {
 	s := &c.role
 	state := status.Standby{RoleRow: s.row, Store: c.base.Config.Cluster, Jobs: c.Jobs().InDelivery, Final: s.final}
 	state.Role, state.PointAt, state.Inherited = c.base.Role, c.base.PointAt, c.feed.FindInheritedPosition()
+	state.Suspects = c.feed.HasSuspects()
 	if s.final != 0 {
 		state.Flushed = c.feed.ListFlushes()
 	}

@@ -79,6 +79,9 @@ func (f *Feed) ListFlushes() []uint64 {
 	return flushes
 }
 
+// HasSuspects reports whether the reader has yet to get the outcome of suspect versions.
+func (f *Feed) HasSuspects() bool { return f.stream != nil && !f.stream.Suspect.empty() }
+
 // HasAllVersions reports whether a restore point is the store's own, and has every version that the store has or
 // may yet find on a server.
 func (f *Feed) HasAllVersions(point *changes.Cut) bool {

@@ -245,7 +245,7 @@ func (c *planRun) observeStore(o *observation) (err error) {
 	if err := s.ask(); err != nil {
 		return err
 	}
-	o.standing, o.final = s.standing(), s.Final
+	o.standing, o.final, o.suspects = s.standing(), s.Final, s.Suspects
 	if o.settings, err = askSettings(s.Conn); err != nil {
 		return err
 	}

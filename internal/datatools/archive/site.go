@@ -162,6 +162,11 @@ func (s *site) changeStanding(to standing, newest *header) error {
 	if to.role == roles.Demoted && !to.fenced && s.Role == roles.Primary {
 		return s.demote(p)
 	}
+	if to.role == roles.AtPoint && s.Role == roles.Demoted { // only a batch leads there, which may be empty
+		if err := s.setRole(roles.Applying, p); err != nil {
+			return err
+		}
+	}
 	if to.role.Follows() || to.point.Segment == 0 {
 		return s.setRole(to.role, p)
 	}

@@ -76,7 +76,7 @@ func (s standing) toResting(point Mark) standing {
 func (s standing) toFollowing(newest *header) standing {
 	next := s.toRole(roles.Applying)
 	if s.isFullyArchived(newest) && s.point.Segment != 0 {
-		next.point, next.source = s.point, s.source
+		next.role, next.point, next.source = roles.AtPoint, s.point, s.source
 	}
 	return next
 }

@@ -23,6 +23,8 @@ const (
 	maxReportAgeMillis = 30_000
 	// levelDelay is the time that a header may need to show a new format level.
 	levelDelay = 3 * time.Second
+	// suspectsDelay is how long a demotion waits for a point from which the store can follow without a reload.
+	suspectsDelay = 20 * time.Second
 	// noticeDelay is the time in which an archiver reports a new standing, unless it is of release 0.6.1.
 	noticeDelay = 10 * time.Second
 )
@@ -44,6 +46,7 @@ type observation struct {
 	report   health.ArchiveStatus
 	now      int64  // the router's wall clock, in Unix milliseconds
 	final    uint64 // see roles.Standby.Final
+	suspects bool   // see roles.Standby.Suspects
 	hasKeys  bool   // known only to a plan that asks for it
 }
 
@@ -248,6 +251,8 @@ func (p *demotionPlan) endWrites(o *observation) move {
 		return retryf("the archive is behind, so the store stays the primary")
 	case o.now-o.report.Newest > maxDemotionLagMillis:
 		return o.awaitArchiver("the store stays the primary until the archive has caught up")
+	case o.suspects && o.settings.Level >= kv.LevelEdits && o.elapsed < suspectsDelay:
+		return move{kind: moveWait, reason: "the store is comparing its replicas after a crash"}
 	}
 	return changeTo(o.toDemoted(o.newest))
 }

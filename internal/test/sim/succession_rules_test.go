@@ -15,6 +15,7 @@ var successionChecks = []ruleCheck{
 	{"a promoted store's flush hides the former owner's keys", withStandby(flushAfterPromotion), nil},
 	{"a standby whose clock is behind begins a base", withStandby(promoteBehind), []planted.Bug{"InheritedBehind"}},
 	{"a standby whose clock was set begins a base", withStandby(promoteWithOffset), []planted.Bug{"InheritedWithOffset"}},
+	{"a collection that has expired only at the standby is deleted", withStandby(promoteAhead), nil},
 	{"a demoted store follows from its own point", withStandby(followFromOwnPoint), []planted.Bug{"RestingStoreCollects"}},
 	{"a demoted store declines an earlier point", withStandby(offerEarlierPoint), []planted.Bug{"EarlierPointKept"}},
 	{"a demoted store that loses records forgets its point", withStandby(loseRecordsAtRest), []planted.Bug{"LossKeepsOwnPoint"}},
@@ -87,6 +88,18 @@ func promoteWithOffset(x *twoSites) {
 	x.standby.JumpWall(3600_000)
 	x.catchUp()
 	x.expect(x.promoteAtPoint() == nil, "a store with another offset from the wall clock continues the archive")
+}
+
+// promoteAhead lets the standby get a queue that has expired by its own clock. It collects the pages once promoted.
+func promoteAhead(x *twoSites) {
+	x.primary.run(fillCommand("queue", "e"))
+	x.primary.run("pexpire queue 60000")
+	x.standby.Pass(120_000)
+	x.catchUp()
+	position := x.promoteAtPoint()
+	x.standby.Pass(3000)
+	queue := x.readOn(position).Image[Name{Key: "queue"}]
+	x.expect(queue.Head.Kind == kv.Tombstone, "a site whose clock is behind keeps the queue without its pages")
 }
 
 // demoteAtPoint demotes the primary, and offers it the restore point that the standby then has.

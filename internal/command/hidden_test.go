@@ -44,7 +44,6 @@ func TestPutRecordReplacesAnyRecord(t *testing.T) {
 	expired := Args{M: int64(kv.TypeString), N: wallOffset + 10, Value: []byte("v")}
 	to.runInternal(PutRecord, "expired", expired, wallOffset)
 	to.runInternal(PutRecord, "k", Args{M: NoRecord}, wallOffset)
-	for _, key := range []string{"expired", "k"} {
-		require.Equal(t, to.runInternal(GetRecord, key, Args{}, 0).Kind, Nil)
-	}
+	require.Equal(t, to.records["expired"].Expiry, 10) // a renewal may follow
+	require.Equal(t, to.runInternal(GetRecord, "k", Args{}, 0).Kind, Nil)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/frontend/resp/resptest"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/delta"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/kv/placement"
 	"github.com/distributedstorage/ds/internal/kv/wire"
@@ -120,7 +121,11 @@ func (q *queueRig) serve(link step.LinkID, frame []byte) {
 	switch {
 	case f.Type == wire.Apply:
 		if f.Head.Newer(out.Head) {
-			q.stored[name] = wire.Frame{Head: f.Head, Value: bytes.Clone(f.Value)}
+			value := bytes.Clone(f.Value)
+			if _, d := wire.CutBase(f.Value); f.Delta {
+				value = delta.Apply(nil, out.Value, d)
+			}
+			q.stored[name] = wire.Frame{Head: f.Head, Value: value}
 			q.writes++
 		}
 		out = wire.Frame{Head: f.Head}

@@ -20,7 +20,7 @@ func TestGroupRowsHoldLimitedBytes(t *testing.T) {
 			o := &writes[i]
 			o.Key = fmt.Appendf(nil, "%d:%03d", round, i)
 			o.Hash, o.Head.Kind, o.Value, o.InCommitGroup = kv.HashKey(0, o.Key), kv.Live, value, true
-			k.Versions.SetHead(o, kv.Version{}, k.Versions.NextVersion())
+			k.Versions.SetHead(o, kv.Head{}, k.Versions.NextVersion())
 			k.AddHint(o, k.AllCopies(o.Partition()), 0)
 		}
 		if bytes := k.CountGrouped() * len(value); bytes == 0 || bytes > smallestBallast/4 {

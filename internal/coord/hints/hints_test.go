@@ -106,7 +106,7 @@ func (k *keyFixture) apply(t *testing.T, words []string) (result string) {
 			k.Versions.NextVersion()
 		}
 		k.write = &copies.Write{Hash: k.hash, Key: name, Record: parseRecord(words[1])}
-		k.Versions.SetHead(k.write, kv.Version{}, head.Version)
+		k.Versions.SetHead(k.write, kv.Head{}, head.Version)
 	case "note":
 		k.AddHint(k.write, set, 0)
 	case "rotten":

@@ -13,6 +13,7 @@ import (
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/datatools/transfer"
+	"github.com/distributedstorage/ds/internal/kv/delta"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -107,7 +108,8 @@ func TestCorruptKeysCanBeDeleted(t *testing.T) {
 	for i := range 3 {
 		k := keys(i)
 		run(t, db, "SET "+k[0]+" "+marker, "SADD "+k[1]+" "+marker, "RPUSH "+k[2]+numbered(" %0100d", 1000),
-			"RPUSH "+k[2]+" "+marker, "HSET "+k[3]+" f "+marker, "HEXPIRE "+k[3]+" 1000 FIELDS 1 f")
+			"RPUSH "+k[2]+" "+marker+strings.Repeat("-", delta.MaxBytes), // a delta would be part of the log's entries
+			"HSET "+k[3]+" f "+marker, "HEXPIRE "+k[3]+" 1000 FIELDS 1 f")
 	}
 	corruptEverywhere(t, c, marker)
 	db = connect(t, c)

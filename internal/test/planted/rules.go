@@ -182,6 +182,7 @@ var (
 	ruleLastCut     = Rule{Standby, "a demoted store's last cut has all its writes and unconfirmed jobs"}
 	ruleSuccession  = Rule{Standby, "a promoted store continues the archive only with the point's flushes and clock"}
 	ruleOwnPoint    = Rule{Standby, "a demoted store keeps a restore point only while its data equals it"}
+	ruleRenewal     = Rule{Standby, "a renewal is fed only if the archive and its standbys have the value"}
 	ruleHigherEpoch = Rule{Standby, "a standby's epoch exceeds that of every page that it has received"}
 	rulePromotion   = Rule{Standby, "a promotion starts an inspection, which writes the anchors"}
 	ruleRoleKept    = Rule{Standby, "the servers store the role"}

@@ -57,7 +57,7 @@ var frameNames = map[wire.Type]string{
 	wire.Flush: "flush", wire.FlushReply: "flushed", wire.Forget: "forget what is past", wire.Goodbye: "goodbye",
 }
 
-var outcomeNames = []string{"applied", "equal", "newer", "flushed", "", "failed", "no room"}
+var outcomeNames = []string{"applied", "equal", "newer", "flushed", "", "failed", "no room", "no base"}
 
 // formatFrame formats a frame for the trace. It returns "" for heartbeats, probes, digests and listings,
 // which are too frequent.
@@ -69,6 +69,9 @@ func (w *World) formatFrame(f *wire.Frame) string {
 	case wire.Refuse:
 		return fmt.Sprintf("refuse: %s", f.Value)
 	case wire.Apply:
+		if base, d := wire.CutBase(f.Value); f.Delta {
+			return fmt.Sprintf("apply %s %s, %d bytes from %v%s", formatKey(f.DB, f.Key), w.Head(f.Head), len(d), base.Version, relaxed(f))
+		}
 		return fmt.Sprintf("apply %s %s %s%s", formatKey(f.DB, f.Key), w.Head(f.Head), formatValue(f.Value), relaxed(f))
 	case wire.ApplyReply:
 		more := ""

@@ -21,11 +21,12 @@ type cpuGroup struct {
 }
 
 var cpuGroups = []cpuGroup{
-	{"job queues", "bull*,sidekiq,asynq,stream"},
-	{"transactions", "transfer,multi*,mset10,limiter"},
+	{"job queues", "bull*,sidekiq*,asynq,stream"},
+	{"transactions", "transfer,multi*,limiter"},
 	{"single commands", "set,set-C1,get"},
 	{"pipelines of 16", "set-P16,get-P16,incr-P16"},
-	{"collections", "board,session-*"},
+	{"collections", "board,hash-*"},
+	{"sessions", "session-*,spring-*"},
 	{"scripts", "script-*,lock,lua-*"},
 	{"large values", "get-100kB*,push-*"},
 }
@@ -47,7 +48,7 @@ func compareCPU(ctx context.Context, s *settings, kinds []targets.Kind, dir stri
 		return errors.New("name one build to compare with: -also NAME=DIR")
 	}
 	var regressions error
-	_, err := s.measureSelectedShapes(ctx, kinds, dir, func(result *results.Run) {
+	_, err := s.measureSelectedShapes(ctx, kinds, dir, func(result *results.Run, _ scenario) {
 		var groups []results.Group
 		for _, layout := range []string{s.reference, s.secondReference} {
 			for _, g := range cpuGroups {

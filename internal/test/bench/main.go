@@ -84,7 +84,8 @@ const usage = `Usage: bench [command] [flags]
 
 Without a command, bench compares the throughput of the store and Redis. Data is written below $TMPDIR.
 
-  shapes    what applications do: job queues, transactions, sessions and locks, also with a cloud's latencies
+  shapes    what applications do: job queues, transactions, sessions and locks, also with a cloud's latencies;
+            bytes written to a limited cloud volume (needs root, and is skipped otherwise)
   cpu       CPU time of those workloads relative to another build; fails if a group of them takes clearly more
   collections
             commands on lists, hashes and sorted sets of several sizes, as a share of SET
@@ -139,8 +140,8 @@ func run(ctx context.Context, args []string) error {
 		return fmt.Errorf("usage: bench compare OLD.json NEW.json")
 	case command == "control" && len(args) == 2: // started by the control target
 		return targets.Serve(args[1])
-	case command == "shim" && len(args) == 3: // started by a condition with delays
-		return delay.Serve(args[1], args[2])
+	case command == "shim" && len(args) == 2: // started by a condition with delays
+		return delay.Serve(args[1])
 	case command == "limits":
 		return measureLimits(ctx, args[1:])
 	case command == "healing":

@@ -13,6 +13,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/test/bench/apps"
 	"github.com/distributedstorage/ds/internal/test/bench/results"
+	"github.com/distributedstorage/ds/internal/test/bench/volume"
 	"github.com/distributedstorage/ds/internal/test/difftest"
 	"github.com/distributedstorage/ds/internal/test/load"
 	"github.com/distributedstorage/ds/internal/test/require"
@@ -94,6 +95,24 @@ func TestShapes(t *testing.T) {
 	for name, peers := range map[string]int{"speed-container.svg": 1, "speed-trio.svg": 2} {
 		svg := string(require.ReadFile(t, filepath.Join(charts, name)))
 		require.Equal(t, strings.Count(svg, `<rect class="s0"`), peers*len(rowTitles))
+	}
+}
+
+// TestVolume checks that only targets with one disk run on a volume, and that no rate exceeds its limit.
+func TestVolume(t *testing.T) {
+	difftest.Need(t, "redis-server", "redis-server")
+	if err := volume.Check(t.TempDir()); err != nil {
+		t.Skip(err)
+	}
+	name := filepath.Join(t.TempDir(), "run.json")
+	runBench(t, "shapes -conditions volume -rows sidekiq-10kB -seconds 0.02", "-json", name)
+	r, err := results.Read(name)
+	require.NoError(t, err)
+	require.Equal(t, len(r.Turns), 2)
+	for _, turn := range r.Turns {
+		if turn.DeviceBytes < 10_000 || turn.PerSecond*turn.DeviceBytes > 126e6 || turn.PerSecond*turn.DeviceWrites > 3001 {
+			t.Errorf("%+v", turn)
+		}
 	}
 }
 

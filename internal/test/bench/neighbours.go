@@ -46,6 +46,9 @@ func measureNeighbours(ctx context.Context, s *settings, kinds []targets.Kind, d
 	if err != nil {
 		return err
 	}
+	if slices.ContainsFunc(scenarios, func(c scenario) bool { return c.delays.IsLimited() }) {
+		return errors.New("only bench shapes has the condition volume")
+	}
 	if len(s.selectNeighbours()) == 0 {
 		return fmt.Errorf("no row matches %q", s.rows)
 	}

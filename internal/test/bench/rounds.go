@@ -15,6 +15,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/bench/load"
 	"github.com/distributedstorage/ds/internal/test/bench/results"
 	"github.com/distributedstorage/ds/internal/test/bench/targets"
+	"github.com/distributedstorage/ds/internal/test/bench/volume"
 )
 
 // run measures all rows, with empty targets for each value size. On failure, the result holds the completed
@@ -42,7 +43,7 @@ func (s *settings) run(ctx context.Context, kinds []targets.Kind, dir string) (*
 }
 
 func (s *settings) newResult(dir string) *results.Run {
-	return &results.Run{Machine: describeMachine(dir), Began: time.Now(), Reference: s.reference}
+	return &results.Run{Machine: describeMachine(dir), Began: time.Now(), Reference: s.reference, Second: s.secondReference}
 }
 
 // loadedTarget is a target with its measured footprint per key.
@@ -51,6 +52,7 @@ type loadedTarget struct {
 	memory, disk float64 // bytes
 	delayedAddr  string  // see load.Plan
 	filled       []*load.App
+	written      volume.Usage // at the end of the last turn or fill
 }
 
 // workload is one row of a table.
@@ -113,7 +115,11 @@ func (s *settings) measureRows(ctx context.Context, result *results.Run, all []*
 // measureRounds has the targets take turns at one row, and adds the complete rounds to the result.
 func (s *settings) measureRounds(ctx context.Context, result *results.Run, all []*loadedTarget, r workload) error {
 	for _, c := range all {
-		if err := cmp.Or(c.fillRow(r), c.AwaitIdle(25*s.turnLength())); err != nil {
+		err := cmp.Or(c.fillRow(r), c.AwaitIdle(25*s.turnLength()))
+		if err == nil {
+			c.written, err = c.FlushVolume()
+		}
+		if err != nil {
 			return fmt.Errorf("filling %s: %w", c.Name, err)
 		}
 	}
@@ -195,10 +201,33 @@ func (s *settings) turn(c *loadedTarget, r workload) (t results.Turn, err error)
 		return t, err
 	}
 	after, err := s.sampleCPU(c.Target)
-	return results.Turn{
+	t = results.Turn{
 		Row: r.name, Party: c.Name,
 		PerSecond: float64(o.Commands) / o.Took.Seconds(), CPU: micros(after.target-before.target) / float64(o.Total),
 		Half: micros(o.Quantile(0.5)), Most99: micros(o.Quantile(0.99)), Most999: micros(o.Quantile(0.999)), Longest: micros(o.Quantile(1)),
 		Memory: c.memory, Disk: c.disk, Others: after.others(before),
-	}, err
+	}
+	if err == nil && c.OnVolume {
+		err = s.chargeWrites(c, &t, o.Total)
+	}
+	return t, err
+}
+
+// chargeWrites adds the volume's writes to a turn, with those of the background work that follows. It lowers the rate
+// to what the limit sustains, because a short turn can put off writes until its end.
+func (s *settings) chargeWrites(c *loadedTarget, t *results.Turn, operations int) (err error) {
+	before := c.written
+	if err = c.AwaitIdle(5 * s.turnLength()); err != nil {
+		return err
+	}
+	if c.written, err = c.FlushVolume(); err != nil {
+		return err
+	}
+	used, n := c.written.Since(before), float64(operations)
+	if used.Writes == 0 {
+		return errors.New("the volume has counted no write, so its limit has no effect")
+	}
+	t.DeviceBytes, t.DeviceWrites = used.Bytes/n, used.Writes/n
+	t.PerSecond = min(t.PerSecond, n/used.Duration(s.volumeLimit).Seconds())
+	return nil
 }

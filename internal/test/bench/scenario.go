@@ -15,6 +15,7 @@ import (
 	"github.com/distributedstorage/ds/internal/test/bench/load"
 	"github.com/distributedstorage/ds/internal/test/bench/results"
 	"github.com/distributedstorage/ds/internal/test/bench/targets"
+	"github.com/distributedstorage/ds/internal/test/bench/volume"
 )
 
 const local, noVariation = "local", "none"
@@ -26,9 +27,12 @@ type condition struct {
 	stretch float64 // multiplies -seconds
 }
 
+const cloudSync, cloudRoundTrip = 1500 * time.Microsecond, 600 * time.Microsecond
+
 var conditions = []condition{
 	{local, delay.Times{}, 1},
-	{"cloud", delay.Times{Sync: 1500 * time.Microsecond, RoundTrip: 600 * time.Microsecond}, 1},
+	{"cloud", delay.Times{Sync: cloudSync, RoundTrip: cloudRoundTrip}, 1},
+	{"volume", delay.Times{Sync: cloudSync, RoundTrip: cloudRoundTrip, Limit: volume.Usage{Bytes: 125e6, Writes: 3000}}, 2},
 	{"slow", delay.Times{Sync: 7500 * time.Microsecond, RoundTrip: 3 * time.Millisecond}, 3},
 }
 
@@ -86,6 +90,7 @@ func (s *settings) measureScenarios(
 		if failure := c.delays.Apply(func(shim *delay.Shim) error {
 			stretched := *s
 			stretched.seconds, stretched.shim, stretched.roundTrip = s.seconds*c.stretch, shim, c.delays.RoundTrip
+			stretched.volumeLimit = c.delays.Limit
 			return measure(&stretched, result, c)
 		}); failure != nil {
 			err = errors.Join(err, fmt.Errorf("%v: %w", c, failure))

@@ -24,25 +24,30 @@ type scenarioRun struct {
 var partyTitles = map[string]string{targets.ContainerName: "One container", "trio": "Three routers and three servers"}
 
 var rowTitles = map[string]string{
-	"bull": "BullMQ's shape, 4 connections", "bull-spread": "BullMQ's shape, 50 connections",
+	"bull":    "BullMQ's shape, 4 connections",
 	"sidekiq": "Sidekiq's shape", "asynq": "asynq, the real library", "stream": "Consumer group",
 	"transfer": "Transfers among 100 accounts", "multi5": "MULTI of 5 keys", "multi2-C1": "MULTI of 2 keys, one client",
-	"set": "SET", "get": "GET", "limiter": "Rate limiter", "board": "Leaderboard", "session-1KiB": "Sessions of 1 KiB",
-	"set-C1": "SET, one client", "set-P16": "SET, pipelines of 16", "mset10": "MSET of 10 keys",
+	"set": "SET", "get": "GET", "limiter": "Rate limiter", "board": "Leaderboard",
+	"set-C1": "SET, one client", "set-P16": "SET, pipelines of 16",
 	"get-P16": "GET, pipelines of 16", "incr-P16": "INCR, pipelines of 16",
 	"multi2-C1-P16": "MULTI, one client's pipelines", "script-C1-P16": "Scripts, one client's pipelines",
 	"lock": "Lock and unlock", "lua-arithmetic": "Lua arithmetic", "lua-cjson": "cjson",
 	"get-100kB": "GET of 100 kB, cached", "get-100kB-uncached": "GET of 100 kB, not cached",
-	"session-10KiB": "Sessions of 10 KiB", "push-10kB": "LPUSH of 10 kB", "push-100kB": "LPUSH of 100 kB",
+	"push-100kB": "LPUSH of 100 kB", "session-2kB": "Sessions of 2 kB", "session-30kB": "Sessions of 30 kB",
+	"spring-6kB": "Spring sessions of 6 kB", "hash-15kB": "One field of a hash of 15 kB",
+	"bull-1kB": "BullMQ's shape, 1 kB", "bull-10kB": "BullMQ's shape, 10 kB", "sidekiq-10kB": "Sidekiq's shape, 10 kB",
 }
 
 // drawShapes writes a chart for each target that is not a peer.
 func (s *settings) drawShapes(kinds []targets.Kind, runs []scenarioRun) error {
 	for _, kind := range kinds {
-		if kind.Name == s.reference || kind.Name == s.secondReference {
+		own := slices.DeleteFunc(slices.Clone(runs), func(run scenarioRun) bool {
+			return !slices.ContainsFunc(run.Turns, func(t results.Turn) bool { return t.Party == kind.Name })
+		})
+		if kind.Name == s.reference || kind.Name == s.secondReference || len(own) == 0 {
 			continue
 		}
-		svg, err := s.chartParty(kind.Name, runs).SVG()
+		svg, err := s.chartParty(kind.Name, own).SVG()
 		if err != nil {
 			return err
 		}

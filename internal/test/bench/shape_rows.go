@@ -9,9 +9,15 @@ import (
 	"github.com/distributedstorage/ds/internal/test/bench/load"
 )
 
-// selectShapes returns the rows that -rows selects in a scenario. The pattern "queue" selects all job queues.
+// selectShapes returns the rows that -rows selects in a scenario. The pattern "queue" selects those of listQueueRows.
 func (s *settings) selectShapes(c scenario) []workload {
 	skip := func(w workload) bool { return !matchesAny(s.rows, w.name) }
+	if c.delays.IsLimited() {
+		if c.variation.name != noVariation {
+			return nil
+		}
+		return slices.DeleteFunc(s.listSizedRows(), skip)
+	}
 	rows := s.listQueueRows(c.queues)
 	if !matchesAny(s.rows, "queue") {
 		rows = slices.DeleteFunc(rows, skip)
@@ -19,7 +25,7 @@ func (s *settings) selectShapes(c scenario) []workload {
 	if c.variation.name == noVariation {
 		rows = append(rows, slices.DeleteFunc(s.listOperationRows(), skip)...)
 		if c.condition.name == local || s.rows != "*" {
-			rows = append(rows, slices.DeleteFunc(s.listLocalRows(), skip)...)
+			rows = append(rows, slices.DeleteFunc(append(s.listLocalRows(), s.listSizedRows()...), skip)...)
 		}
 	}
 	return rows
@@ -45,9 +51,7 @@ func (s *settings) listQueueRows(q apps.Queues) (rows []workload) {
 			name: name, connections: connections, work: load.Work{Keys: 10 * s.keys}, run: run, fill: fill, queue: true,
 		})
 	}
-	fillBull := new(load.App(apps.FillBull))
-	add("bull", 4, fillBull, q.Bull(16).Run)
-	add("bull-spread", s.connections, fillBull, q.Bull(1).Run)
+	add("bull", 4, new(load.App(apps.FillBull)), q.Bull(16).Run)
 	add("sidekiq", s.connections, new(load.App(apps.FillSidekiq)), load.App(q.Sidekiq).Run)
 	if !q.Publish { // these have no script that could be changed
 		add("asynq", 0, new(load.App(apps.FillAsynq)), q.Asynq)
@@ -66,7 +70,6 @@ func (s *settings) listOperationRows() []workload {
 		row("get", all, s.keys, apps.Repeat(apps.GetString)),
 		row("limiter", all, s.keys/10, apps.Pipeline(1, apps.AddSlidingWindow)),
 		row("board", all, s.keys, nil).withData(apps.Board()),
-		row("session-1KiB", all, s.keys/2, nil).withData(apps.Sessions("s1:", 90)),
 	}
 }
 
@@ -74,17 +77,13 @@ func (s *settings) listOperationRows() []workload {
 // nothing new, and those with large values would measure how fast the shim copies.
 func (s *settings) listLocalRows() []workload {
 	row, all := s.newAppRow, s.connections
-	push := func(name string, bytes int) workload {
-		w := row(name, all, 1, apps.Pipeline(1, func(c *load.Client) { c.Add("LPUSH", name, apps.Text(bytes)) }))
-		w.cleanup = apps.Send("DEL", name)
-		return w
-	}
+	push := row("push-100kB", all, 1, apps.Pipeline(1, func(c *load.Client) { c.Add("LPUSH", "pushed", apps.Text(100_000)) }))
+	push.cleanup = apps.Send("DEL", "pushed")
 	return []workload{
 		row("set-C1", 1, s.keys, apps.Pipeline(1, apps.AddSet)),
 		row("set-P16", all, s.keys, apps.Pipeline(16, apps.AddSet)),
 		row("get-P16", all, s.keys, apps.GetStrings(16)),
 		row("incr-P16", all, s.keys, apps.Pipeline(16, apps.AddIncrement)),
-		row("mset10", all, s.keys, apps.Pipeline(1, apps.AddMSet)),
 		row("multi2-C1-P16", 1, s.keys, apps.Pipeline(16, apps.AddMulti(1, 1))),
 		row("script-C1-P16", 1, s.keys, apps.Pipeline(16, apps.AddCount)),
 		row("lock", all, 1, apps.Repeat(apps.UseLock)),
@@ -92,8 +91,24 @@ func (s *settings) listLocalRows() []workload {
 		row("lua-cjson", 4, 1, apps.Compute(apps.JSONScript)),
 		row("get-100kB", 8, min(100, s.keys/50), nil).withData(apps.LargeValues()),
 		row("get-100kB-uncached", 8, s.keys/50, nil).withData(apps.LargeValues()),
-		row("session-10KiB", all, s.keys/2, nil).withData(apps.Sessions("s10:", 1010)),
-		push("push-10kB", 10_000),
-		push("push-100kB", 100_000),
+		push,
+	}
+}
+
+// listSizedRows returns the rows with the sizes of real sessions and jobs. Only they run on a volume. Otherwise they
+// run where those of listLocalRows do.
+func (s *settings) listSizedRows() []workload {
+	row := func(name string) workload { return s.newAppRow(name, s.connections, s.keys/50, nil) }
+	jobs := func(name string, app load.App) workload {
+		return workload{name: name, connections: s.connections, run: app.Run, queue: true}
+	}
+	return []workload{
+		row("session-2kB").withData(apps.StringSessions(2000)),
+		row("session-30kB").withData(apps.StringSessions(30_000)),
+		row("spring-6kB").withData(apps.SpringSessions(6000)),
+		row("hash-15kB").withData(apps.CountingHashes(15_000)),
+		jobs("bull-1kB", apps.Queues{Payload: 1000}.Bull(1)),
+		jobs("bull-10kB", apps.Queues{Payload: 10_000}.Bull(1)),
+		jobs("sidekiq-10kB", apps.Queues{Payload: 10_000}.Sidekiq),
 	}
 }

@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -13,16 +14,17 @@ import (
 	"github.com/distributedstorage/ds/internal/test/bench/load"
 	"github.com/distributedstorage/ds/internal/test/bench/results"
 	"github.com/distributedstorage/ds/internal/test/bench/targets"
+	"github.com/distributedstorage/ds/internal/test/bench/volume"
 )
 
 // shapeFlags returns the flags of the subcommand "shapes".
 func shapeFlags(s *settings) *flag.FlagSet {
 	s.reference, s.secondReference = "redis-replica", "redis-always"
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
-	f.StringVar(&s.rows, "rows", "*", "`patterns` that select rows, such as bull*,multi5; queue selects all job queues")
+	f.StringVar(&s.rows, "rows", "*", "`patterns` that select rows, such as bull*,multi5; queue selects the queues of small jobs")
 	f.StringVar(&s.parties, "parties", "container,trio",
 		"`patterns` that select targets, such as store for one router; both references are always included")
-	f.StringVar(&s.conditions, "conditions", "local,cloud", "a `list` of local, cloud and slow")
+	f.StringVar(&s.conditions, "conditions", "local,cloud,volume", "a `list` of local, cloud, slow and volume, which needs root")
 	f.StringVar(&s.variations, "variations", noVariation, "for the job queues, a `list` of none, maxmemory, "+
 		"notifications, three-replicas, server-down, publish and backlog (10 times -keys jobs)")
 	f.StringVar(&s.svg, "svg", "", "draw a chart for each target into this `directory`")
@@ -32,7 +34,13 @@ func shapeFlags(s *settings) *flag.FlagSet {
 
 // measureShapes prints a table for each scenario. It continues after a failure, and returns all errors.
 func measureShapes(ctx context.Context, s *settings, kinds []targets.Kind, dir string) error {
-	runs, err := s.measureSelectedShapes(ctx, kinds, dir, func(result *results.Run) { result.Shapes(os.Stdout, s.secondReference) })
+	runs, err := s.measureSelectedShapes(ctx, kinds, dir, func(result *results.Run, c scenario) {
+		if c.delays.IsLimited() {
+			result.Volume(os.Stdout)
+		} else {
+			result.Shapes(os.Stdout, s.secondReference)
+		}
+	})
 	if err == nil && s.svg != "" {
 		err = s.drawShapes(kinds, runs)
 	}
@@ -41,7 +49,7 @@ func measureShapes(ctx context.Context, s *settings, kinds []targets.Kind, dir s
 
 // measureSelectedShapes measures the rows and scenarios of the flags, and reports the result of each scenario.
 func (s *settings) measureSelectedShapes(
-	ctx context.Context, kinds []targets.Kind, dir string, report func(*results.Run),
+	ctx context.Context, kinds []targets.Kind, dir string, report func(*results.Run, scenario),
 ) (runs []scenarioRun, err error) {
 	scenarios, err := s.selectScenarios()
 	if err != nil {
@@ -56,7 +64,7 @@ func (s *settings) measureSelectedShapes(
 			return s.measureShapeRows(ctx, result, c, kinds, dir)
 		},
 		func(result *results.Run, c scenario) {
-			report(result)
+			report(result, c)
 			runs = append(runs, scenarioRun{c.String(), result})
 		})
 	return runs, err
@@ -65,8 +73,19 @@ func (s *settings) measureSelectedShapes(
 func (s *settings) measureShapeRows(
 	ctx context.Context, result *results.Run, c scenario, kinds []targets.Kind, dir string,
 ) error {
-	c.options.Deployed, c.options.Route = true, s.shim.Route
+	c.options.Deployed, c.options.Route, c.options.OnVolume = true, s.shim.Route, c.delays.IsLimited()
 	kinds = slices.Clone(kinds)
+	if c.options.OnVolume {
+		kinds = slices.DeleteFunc(kinds, func(k targets.Kind) bool { return !k.OneDisk })
+		reason := volume.Check(dir)
+		if len(kinds) < 2 {
+			reason = errors.New("it measures only one container, which -parties does not select")
+		}
+		if reason != nil {
+			fmt.Printf("\n%v is skipped: %v\n", c, reason)
+			return nil
+		}
+	}
 	for i := range kinds {
 		kinds[i].Options = c.options
 	}

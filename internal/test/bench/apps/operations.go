@@ -3,7 +3,6 @@
 package apps
 
 import (
-	"errors"
 	"math/rand/v2"
 	"strconv"
 
@@ -52,15 +51,6 @@ func AddIncrement(c *load.Client) { c.Add("INCR", drawName(c, "n:")) }
 // AddSet queues a SET of a random key.
 func AddSet(c *load.Client) { c.Add("SET", load.Key(c.DrawKey()), Text(c.Value)) }
 
-// AddMSet queues an MSET of ten random keys.
-func AddMSet(c *load.Client) {
-	words := append(make([]string, 0, 21), "MSET")
-	for range 10 {
-		words = append(words, load.Key(c.DrawKey()), Text(c.Value))
-	}
-	c.Add(words...)
-}
-
 // AddMulti returns a function that queues a transaction on random keys.
 func AddMulti(increments, sets int) func(*load.Client) {
 	return func(c *load.Client) {
@@ -104,26 +94,6 @@ func Board() (fill, use load.App) {
 		player := drawName(c, "player:")
 		c.Add("ZINCRBY", "board", "25", player).Write()
 		c.Add("ZREVRANK", "board", player).Add("ZREVRANGE", "board", "0", "9", "WITHSCORES").Read()
-	})
-}
-
-// Sessions returns hashes of ten fields. An operation reads one, then replaces a field and extends its life.
-func Sessions(prefix string, fieldBytes int) (fill, use load.App) {
-	const fields = 10
-	fill = fillKeys(8, func(c *load.Client, n string) {
-		words := []string{"HSET", prefix + n}
-		for i := range fields {
-			words = append(words, "attribute:"+strconv.Itoa(i), Text(fieldBytes))
-		}
-		c.Add(words...)
-	})
-	return fill, Repeat(func(c *load.Client) {
-		key := drawName(c, prefix)
-		if len(c.Add("HGETALL", key).Read()[0]) != 2*fields {
-			c.Fail(errors.New("a session is incomplete"))
-		}
-		c.Add("MULTI").Add("HSET", key, "attribute:"+strconv.Itoa(rand.IntN(fields)), Text(fieldBytes))
-		c.Add("EXPIRE", key, "3600").Add("EXEC").Write()
 	})
 }
 

@@ -3,6 +3,7 @@
 package apps
 
 import (
+	"cmp"
 	"strconv"
 
 	"github.com/distributedstorage/ds/internal/test/bench/load"
@@ -30,17 +31,20 @@ type Queues struct {
 
 	// Publish makes the scripts of Bull and Sidekiq publish a message.
 	Publish bool
+
+	// Payload is the size of a new job in bytes. The default is 200.
+	Payload int
 }
 
 // flow keeps the producers and workers of one run in step.
 type flow struct {
 	run, queue          string // key prefixes
-	produced            int
+	payload, produced   int
 	mayProduce, mayWork func() bool
 }
 
 func (q Queues) newFlow(m *load.Meter) *flow {
-	f := &flow{run: newPrefix(), queue: backlogPrefix}
+	f := &flow{run: newPrefix(), queue: backlogPrefix, payload: cmp.Or(q.Payload, payloadBytes)}
 	if !q.Backlog {
 		f.queue = f.run
 	}
@@ -51,12 +55,12 @@ func (q Queues) newFlow(m *load.Meter) *flow {
 
 func (f *flow) newJob() string {
 	f.produced++
-	return formatJob(f.run, f.produced)
+	return formatJob(f.run, f.produced, f.payload)
 }
 
 // formatJob returns a payload that starts with an ID.
-func formatJob(prefix string, n int) string {
-	return prefix + strconv.Itoa(1e8+n) + Text(payloadBytes-len(prefix))
+func formatJob(prefix string, n, bytes int) string {
+	return prefix + strconv.Itoa(1e8+n) + Text(bytes-len(prefix))
 }
 
 // fillList pushes an element for each key number of the plan, in order.
@@ -78,7 +82,7 @@ return redis.call('PUBLISH', 'jobs', 'queued')`
 
 // FillSidekiq writes the backlog of Sidekiq.
 func FillSidekiq(l *load.Loop) {
-	fillList(l, SidekiqBacklog, func(n int) string { return formatJob(backlogPrefix, n) })
+	fillList(l, SidekiqBacklog, func(n int) string { return formatJob(backlogPrefix, n, payloadBytes) })
 }
 
 // Sidekiq has that library's shape: producers push in a transaction, and workers block on three lists.

@@ -4,6 +4,7 @@ package delay
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -12,11 +13,18 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/test/bench/volume"
 	"github.com/distributedstorage/ds/internal/test/syncfilter"
 )
 
 // Times are the delays. The zero value leaves the disk and the network as they are.
-type Times struct{ Sync, RoundTrip time.Duration }
+type Times struct {
+	Sync, RoundTrip time.Duration
+	Limit           volume.Usage // if set, what each volume writes per second
+}
+
+// IsLimited reports whether volumes have a limit.
+func (t Times) IsLimited() bool { return t.Limit != volume.Usage{} }
 
 // Shim controls a running shim process. A nil Shim delays nothing.
 type Shim struct {
@@ -44,7 +52,8 @@ func (t Times) runWithShim(use func(*Shim) error) error {
 	if err != nil {
 		return fmt.Errorf("intercepting syncs with seccomp, which needs Linux 5.19: %w", err)
 	}
-	cmd := exec.Command("/proc/self/exe", "shim", t.Sync.String(), t.RoundTrip.String())
+	times, _ := json.Marshal(t) // cannot fail for finite numbers
+	cmd := exec.Command("/proc/self/exe", "shim", string(times))
 	cmd.ExtraFiles, cmd.Stderr = []*os.File{syncs}, os.Stderr
 	requests, inErr := cmd.StdinPipe()
 	replies, outErr := cmd.StdoutPipe()

@@ -5,9 +5,12 @@ package delay
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/netip"
+	"slices"
+	"sort"
 	"time"
 	"unsafe"
 
@@ -46,19 +49,18 @@ type server struct {
 	upstreams      map[int]netip.AddrPort // by listener
 	sockets        map[int]*socket
 	sending        map[*socket]bool
-	packets, syncs []delayed // in the order of their times
+	packets, syncs []delayed          // in the order of their times
+	accounts       map[uint64]account // by device
 	buffer         [256 << 10]byte
 }
 
-// Serve runs the shim until its standard input is closed. The arguments are durations.
-func Serve(sync, roundTrip string) (err error) {
+// Serve runs the shim until its standard input is closed. The argument is Times in JSON.
+func Serve(times string) (err error) {
 	s := &server{
 		began: time.Now(), upstreams: map[int]netip.AddrPort{}, sockets: map[int]*socket{}, sending: map[*socket]bool{},
+		accounts: map[uint64]account{},
 	}
-	if s.Sync, err = time.ParseDuration(sync); err != nil {
-		return err
-	}
-	if s.RoundTrip, err = time.ParseDuration(roundTrip); err != nil {
+	if err := json.Unmarshal([]byte(times), &s.Times); err != nil {
 		return err
 	}
 	if s.poller, err = poll.Open(); err != nil {
@@ -109,15 +111,32 @@ func (s *server) awaitInput() error {
 }
 
 func (s *server) receiveSync() {
-	var request [10]uint64 // struct seccomp_notif, which starts with the ID
-	if callSeccomp(unix.SECCOMP_IOCTL_NOTIF_RECV, unsafe.Pointer(&request)) == 0 {
-		s.syncs = append(s.syncs, delayed{due: s.now() + s.Sync, sync: request[0]})
+	var request struct { // seccomp_notif
+		id     uint64
+		thread uint32
+		_      [5]uint32
+		args   [6]uint64
 	}
+	if callSeccomp(unix.SECCOMP_IOCTL_NOTIF_RECV, unsafe.Pointer(&request)) != 0 {
+		return
+	}
+	due := s.now() + s.Sync
+	if s.IsLimited() {
+		due = max(due, s.chargeVolume(request.thread, uint32(request.args[0])))
+	}
+	at := sort.Search(len(s.syncs), func(i int) bool { return s.syncs[i].due > due })
+	s.syncs = slices.Insert(s.syncs, at, delayed{due: due, sync: request.id})
 }
 
 func (s *server) completeSyncs() {
 	for ; len(s.syncs) > 0 && s.syncs[0].due <= s.now(); s.syncs = s.syncs[1:] {
-		response := [3]uint64{s.syncs[0].sync} // struct seccomp_notif_resp, with the result 0
+		response := struct { // seccomp_notif_resp
+			id, result   uint64
+			errno, flags uint32
+		}{id: s.syncs[0].sync}
+		if s.IsLimited() {
+			response.flags = unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE
+		}
 		if callSeccomp(unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&response)) == unix.EINTR {
 			return // the sync remains due
 		}

@@ -12,6 +12,13 @@ func Median(of []float64) float64 {
 	return (of[half-1] + of[half]) / 2
 }
 
+func mean(of []float64) (m float64) {
+	for _, x := range of {
+		m += x / float64(len(of))
+	}
+	return m
+}
+
 // mannWhitneyP returns the two-sided p-value of the exact Mann-Whitney U test, which assumes no particular
 // distribution.
 func mannWhitneyP(a, b []float64) float64 {

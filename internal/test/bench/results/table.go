@@ -52,6 +52,24 @@ func (r *Run) Shapes(w io.Writer, second string) {
 	r.writeConditions(w)
 }
 
+// Volume writes the medians of all rounds, with ratios to the second target. The device's figures are means, because a
+// median would omit the rounds with a compaction.
+func (r *Run) Volume(w io.Writer) {
+	t := table{{
+		"row", "party", "per second", "to " + r.Second, "lowest … highest", "p99 ms", "CPU µs", "device kB", "device writes",
+	}}
+	for _, l := range r.lines() {
+		ratios := r.ratiosTo(l, r.Second)
+		t.add(l.row, l.party, r.Median(l, "%.0f", perSecond), fmt.Sprintf("%.2f", Median(ratios)),
+			fmt.Sprintf("%.2f … %.2f", slices.Min(ratios), slices.Max(ratios)),
+			r.Median(l, "%.1f", p99Millis), r.Median(l, "%.1f", cpu),
+			fmt.Sprintf("%.2f", mean(r.each(l, func(t Turn) float64 { return t.DeviceBytes / 1000 }))),
+			fmt.Sprintf("%.3f", mean(r.each(l, func(t Turn) float64 { return t.DeviceWrites }))))
+	}
+	t.write(w)
+	r.writeConditions(w)
+}
+
 // Latencies writes a latency table: the maximum over all rounds, and the median of each percentile.
 func (r *Run) Latencies(w io.Writer) {
 	t := table{{"row", "party", "commands/s", "p50 ms", "p99 ms", "p99.9 ms", "longest ms"}}

@@ -14,6 +14,7 @@ type Run struct {
 	Machine   string // CPUs and kernel
 	Began     time.Time
 	Reference string // the target that ratios are relative to
+	Second    string `json:",omitempty"` // replaces it in the rows that lack it
 	Turns     []Turn
 }
 
@@ -30,6 +31,9 @@ type Turn struct {
 
 	// Bytes per key, after each key was written once with this row's value size.
 	Memory, Disk float64
+
+	// On a volume, what the device has written for each operation.
+	DeviceBytes, DeviceWrites float64 `json:",omitempty"`
 
 	Others float64 // CPU share of other processes, from 0 to 1
 
@@ -93,7 +97,12 @@ func (r *Run) each(l line, figure func(Turn) float64) (all []float64) {
 }
 
 // ratios returns the line's throughput relative to the reference, for each round.
-func (r *Run) ratios(l line) []float64 { return r.ratiosTo(l, r.Reference) }
+func (r *Run) ratios(l line) []float64 {
+	if len(r.each(line{l.row, r.Reference}, perSecond)) == 0 {
+		return r.ratiosTo(l, r.Second)
+	}
+	return r.ratiosTo(l, r.Reference)
+}
 
 func (r *Run) ratiosTo(l line, party string) []float64 {
 	own := r.each(l, perSecond)

@@ -76,6 +76,22 @@ func TestShapesHasBothRatios(t *testing.T) {
 	}
 }
 
+func TestVolumeCountsTheRoundWithACompaction(t *testing.T) {
+	r := &Run{Reference: "absent", Second: "redis"}
+	for _, bytes := range []float64{1000, 7000, 1000} {
+		r.Turns = append(r.Turns, Turn{Row: "a", Party: "redis", PerSecond: 200},
+			Turn{Row: "a", Party: "store", PerSecond: 100, DeviceBytes: bytes, DeviceWrites: 0.5})
+	}
+	var out strings.Builder
+	r.Volume(&out)
+	Compare(&out, r, r)
+	for _, want := range []string{"| store | 100 | 0.50 | 0.50 … 0.50 | 0.0 | 0.0 | 3.00 | 0.500 |", "| store | 0.50 | 0.50 |"} {
+		if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), want) {
+			t.Errorf("%q is missing in\n%s", want, out.String())
+		}
+	}
+}
+
 func TestNeighboursJudgesTheLongestWait(t *testing.T) {
 	r := &Run{Reference: "redis"}
 	add := func(row, party string, rate, millis float64, errors ...string) {

@@ -1,3 +1,5 @@
+//go:build linux
+
 package targets
 
 import (
@@ -13,7 +15,7 @@ import (
 
 // Redis returns a redis-server without persistence. The settings are additional flags.
 func Redis(settings ...string) Kind {
-	return Kind{Name: "redis", start: func(ctx context.Context, p *Target) error {
+	return Kind{Name: "redis", OneDisk: true, start: func(ctx context.Context, p *Target) error {
 		if err := p.redis("server", p.Addr.Port(), append([]string{"--appendonly", "no"}, settings...)...); err != nil {
 			return err
 		}

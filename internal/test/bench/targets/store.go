@@ -1,3 +1,5 @@
+//go:build linux
+
 package targets
 
 import (
@@ -50,7 +52,7 @@ var smallContainerFlags = []string{
 // Container returns the process of the one-container image, which is dsctl under the name redis-server. Like the
 // Redis targets, it writes no dumps.
 func Container(name string, b testbed.Binaries) Kind {
-	return Kind{Name: name, start: func(ctx context.Context, p *Target) error {
+	return Kind{Name: name, OneDisk: true, start: func(ctx context.Context, p *Target) error {
 		program := &testbed.Program{
 			Name: ContainerName, Binary: filepath.Join(p.folder, "redis-server"), Dir: filepath.Join(p.folder, "data"),
 			Args: append([]string{"--clients", p.Addr.String(), "--ops", testbed.FreePort().String(), "--save", ""}, p.Flags...),

@@ -1,3 +1,5 @@
+//go:build linux
+
 package targets
 
 import (
@@ -13,6 +15,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/distributedstorage/ds/internal/test/bench/volume"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 	"github.com/distributedstorage/ds/internal/test/testbed/faultproxy"
 )
@@ -31,6 +34,9 @@ type Options struct {
 	// Proxied puts fault proxies between the nodes, for Isolate.
 	Proxied bool
 
+	// OnVolume puts the data of all processes on one new volume.
+	OnVolume bool
+
 	Replicas int      // of each key in a store; the default is 2
 	Flags    []string // for routers and for Redis
 	Env      []string // for routers
@@ -46,6 +52,9 @@ type Kind struct {
 
 	// Confirm is the command that makes a client's writes durable, or empty if none is needed.
 	Confirm string
+
+	// OneDisk is set if the target stands for one machine with one disk.
+	OneDisk bool
 
 	start func(context.Context, *Target) error
 }
@@ -70,6 +79,11 @@ func (k Kind) Start(ctx context.Context, folder string) (*Target, error) {
 	p := &Target{Kind: k, Addr: testbed.FreePort(), folder: filepath.Join(folder, k.Name), processes: map[string]*testbed.Program{}}
 	if err := os.Mkdir(p.folder, 0o755); err != nil {
 		return nil, err
+	}
+	if k.OnVolume {
+		if err := volume.Mount(p.folder); err != nil {
+			return nil, err
+		}
 	}
 	if err := k.start(ctx, p); err != nil {
 		err = fmt.Errorf("starting %s: %w\n%s", k.Name, err, p.logs())
@@ -149,6 +163,11 @@ func (p *Target) Stop() error {
 	}
 	if p.primaryProxy != nil {
 		p.primaryProxy.Close()
+	}
+	if p.OnVolume {
+		if err := volume.Unmount(p.folder); err != nil {
+			return err
+		}
 	}
 	return os.RemoveAll(p.folder)
 }

@@ -1,3 +1,5 @@
+//go:build linux
+
 package targets
 
 import (
@@ -5,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/distributedstorage/ds/internal/test/bench/volume"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
 
@@ -62,6 +65,14 @@ func (p *Target) Memory() (sum int, err error) {
 		sum += resident - shared
 	}
 	return sum, nil
+}
+
+// FlushVolume writes the dirty pages of the target's volume, and returns its counters. Without a volume, they are zero.
+func (p *Target) FlushVolume() (volume.Usage, error) {
+	if !p.OnVolume {
+		return volume.Usage{}, nil
+	}
+	return volume.Flush(p.folder)
 }
 
 // Disk returns the size of the target's files, in bytes.

@@ -124,7 +124,7 @@ func (h *hash) put(pairs [][]byte, expiry int64) (added int64) {
 	c := h.c
 	first, wasOrdered := nextPosition(c)
 	next, ordered := first, (wasOrdered || c.Len(0) == 0) && len(pairs) <= 2*maxListpackFields
-	var buf [80]byte
+	encoded := make([]byte, 0, 80)
 	for i := range inTreeOrder(pairs, 2, h.e) {
 		ordered = ordered && max(len(pairs[i]), len(pairs[i+1])) <= maxListpackValue
 		key := hashedKey(pairs[i])
@@ -142,7 +142,8 @@ func (h *hash) put(pairs [][]byte, expiry int64) (added int64) {
 				h.notePurge(1)
 			}
 		}
-		if it := (tree.Item{Key: key, Value: f.append(buf[:0])}); stored {
+		encoded = f.append(encoded[:0])
+		if it := (tree.Item{Key: key, Value: encoded}); stored {
 			c.Replace(0, rank, it)
 		} else {
 			c.Insert(0, rank, it)

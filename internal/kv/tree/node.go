@@ -161,13 +161,18 @@ func (n *node) insert(i int, it Item) {
 	n.replace(i, it)
 }
 
+// maxSpareBytes limits the room that a growing node gets for later items.
+const maxSpareBytes = 8 << 10
+
 // replace overwrites item i. The new item must not alias n.
 func (n *node) replace(i int, it Item) {
 	var scratch [2 * binary.MaxVarintLen64]byte
 	lengths := appendLengths(scratch[:0], it)
 	at, next, end := int(n.at[i]), int(n.at[i+1]), len(n.buf)
 	if growth := len(lengths) + len(it.Key) + len(it.Value) - (next - at); growth != 0 {
-		n.buf = slices.Grow(n.buf, max(growth, 0))
+		if end+growth > cap(n.buf) { // append would add only a quarter
+			n.buf = slices.Grow(n.buf, growth+min(end, maxSpareBytes))
+		}
 		copy(n.buf[next+growth:end+growth], n.buf[next:end])
 		n.buf = n.buf[:end+growth]
 		for i++; i < len(n.at); i++ {

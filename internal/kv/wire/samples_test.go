@@ -89,6 +89,8 @@ func samples() []Frame {
 		{Type: Touch, Value: AppendAccesses(nil, &Accesses{DB: 3, Idle: 1, Count: 0xb1b2b3b4, Key: sampleKey})},
 		{Type: Keys, RequestID: sampleRequestID, DB: 3, Hash: 0xc1c2c3c4c5c6c7c8, Count: 0xb1b2b3b4, GCHorizon: kv.GCHorizon{Expired: 1 << 40}, Key: sampleKey, Value: []byte{1, 2}},
 		{Type: KeysReply, RequestID: sampleRequestID, More: true, Hash: 0xc1c2c3c4c5c6c7c8, Count: 0xb1b2b3b4, Value: AppendEntry(nil, &Entry{DB: 3, Head: sampleHead, Key: sampleKey})},
+		{Type: Apply, Delta: true, RequestID: sampleRequestID, DB: 3, Head: sampleHead, Key: sampleKey, Value: append(BaseOf(sampleHead).Append(nil), 6, 11, 1)},
+		{Type: ApplyReply, Code: NoBase, RequestID: sampleRequestID, Head: sampleHead},
 	}
 	for i := range all {
 		all[i].Seq = uint32(i) + 1

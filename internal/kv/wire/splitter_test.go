@@ -14,7 +14,7 @@ import (
 func largeApply(requestID uint64, n int) (Frame, Chunker) {
 	value := make([]byte, n)
 	_, _ = rand.NewChaCha8([32]byte{byte(requestID)}).Read(value)
-	f := Frame{Type: Apply, RequestID: requestID, Key: []byte("k"), Value: value, NoSync: requestID%2 == 0,
+	f := Frame{Type: Apply, RequestID: requestID, Key: []byte("k"), Value: value, NoSync: requestID%2 == 0, Delta: requestID%2 == 1,
 		Head: kv.Head{Version: kv.Version{Seq: 7}, Kind: kv.Live, Length: uint32(n), Checksum: kv.Checksum(kv.Live, 0, value)}}
 	head := f
 	head.Value = nil
@@ -76,7 +76,7 @@ func TestFramesInChunksInterleave(t *testing.T) {
 			case 2:
 				want = &second
 			}
-			if !f.Own || f.Head != want.Head || f.NoSync != want.NoSync || !bytes.Equal(f.Value, want.Value) {
+			if !f.Own || f.Head != want.Head || f.NoSync != want.NoSync || f.Delta != want.Delta || !bytes.Equal(f.Value, want.Value) {
 				t.Errorf("frame %d differs after reassembly", f.RequestID)
 			}
 		}

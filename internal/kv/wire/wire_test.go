@@ -204,3 +204,13 @@ func TestNegotiateProtocol(t *testing.T) {
 		t.Error("a server of release 0.1.0 is rejected")
 	}
 }
+
+func TestCutBase(t *testing.T) {
+	value := append(BaseOf(sampleHead).Append(nil), "delta"...)
+	for n := range len(value) + 1 {
+		base, rest := CutBase(value[:n])
+		require.Equal(t, base == BaseOf(sampleHead), n >= BaseSize)
+		require.Equal(t, base == Base{}, n < BaseSize)
+		require.Equal(t, string(rest), "delta"[:max(0, n-BaseSize)])
+	}
+}

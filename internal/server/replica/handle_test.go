@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/delta"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/test/require"
@@ -165,9 +166,25 @@ func TestDamagedWriteFails(t *testing.T) {
 		3 apply outcome=0 v6 lsn=102`)
 }
 
+// asDelta returns f as a delta from base.
+func asDelta(f, base wire.Frame) wire.Frame {
+	f.Value, f.Delta = delta.Make(wire.BaseOf(base.Head).Append(nil), base.Value, f.Value)
+	return f
+}
+
+func TestDeltas(t *testing.T) {
+	p, padding := admitted(t), strings.Repeat("x", 100)
+	first, changed, renewed := set(keyA, 5, padding+"a"), set(keyA, 6, padding+"b"), set(keyA, 7, padding+"b")
+	p.send(first).send(asDelta(changed, first)).send(asDelta(renewed, changed)).send(asDelta(set(keyA, 8, padding), first))
+	expect(t, "a refusal waits for no disk", p.handle(), "4 apply outcome=7 v7 lsn=101")
+	expect(t, "the others", p.sync(), "1 apply outcome=0 v5 lsn=101 and 2 more")
+	expect(t, "the value", p.send(get(keyA)).handle(), `5 read status=0 v7 "`+padding+`b"`)
+}
+
 func TestBrokenRequestsCloseTheLink(t *testing.T) {
 	change := func(f wire.Frame, do func(*wire.Frame)) wire.Frame { do(&f); return f }
 	a := set(keyA, 5, "a")
+	d := asDelta(set(keyA, 6, "a"), a)
 	for name, c := range map[string]struct {
 		frame wire.Frame
 		says  string
@@ -178,6 +195,11 @@ func TestBrokenRequestsCloseTheLink(t *testing.T) {
 		"tombstone's value": {change(a, func(f *wire.Frame) { f.Head.Kind = kv.Tombstone }), "kind 2"},
 		"apply length":      {change(a, func(f *wire.Frame) { f.Head.Length++ }), "length 2"},
 		"apply version":     {change(a, func(f *wire.Frame) { f.Head.Version = kv.Version{} }), "version"},
+		"delta's base cut":  {change(d, func(f *wire.Frame) { f.Value = f.Value[1:] }), "delta of 17 bytes"},
+		"delta's base zero": {change(d, func(f *wire.Frame) { f.Value = make([]byte, 20) }), "delta of 20 bytes"},
+		"delta to nothing":  {change(d, func(f *wire.Frame) { f.Head.Length = 0 }), "length 0"},
+		"delta to too much": {change(d, func(f *wire.Frame) { f.Head.Length = 1<<20 + 1 }), "length 1048577"},
+		"delta's tombstone": {change(d, func(f *wire.Frame) { f.Head.Kind = kv.Tombstone }), "kind 2"},
 		"list partition":    {wire.Frame{Type: wire.List, Partition: 1024}, "partition 1024"},
 		"digest range":      {wire.Frame{Type: wire.Digest, Partition: 1000, Count: 25}, "25 partitions"},
 		"digest overflow":   {wire.Frame{Type: wire.Digest, Partition: 1, Count: 1<<32 - 1}, "partitions from 1"},

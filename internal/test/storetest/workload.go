@@ -9,6 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/test/draw"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // workload generates random operations from a seed.
@@ -109,6 +110,8 @@ func (w *workload) step() step {
 	}
 	w.burst--
 	switch n := w.IntN(88); {
+	case n < 15:
+		return w.editStep()
 	case n < 70:
 		batch := w.batch()
 		return step{fmt.Sprintf("apply %d", len(batch)), func(t testing.TB, s replica.Store) string {
@@ -152,6 +155,19 @@ func (w *workload) step() step {
 			return fmt.Sprint(s.SetIdentity(id))
 		}}
 	}
+}
+
+// editStep returns a batch of edits of one of a few keys. The first such step raises the format level.
+func (w *workload) editStep() step {
+	key, seed, first, n := w.keys[0][w.IntN(3)], w.Uint64(), w.versions+2, w.writes
+	w.versions += uint64(n)
+	return step{fmt.Sprintf("edit %q", key), func(t testing.TB, s replica.Store) string {
+		require.NoError(t, s.RaiseLevel(kv.LevelEdits))
+		batch := DrawEdits(rand.New(rand.NewPCG(seed, 4)), s, 0, key, first, n)
+		outcomes := make([]replica.Outcome, len(batch))
+		lsn, err := s.Apply(batch, outcomes)
+		return fmt.Sprint(outcomes, lsn, err)
+	}}
 }
 
 func syncStep(t testing.TB, s replica.Store) string { return fmt.Sprint(s.Sync()) }

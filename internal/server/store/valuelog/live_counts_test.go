@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/delta"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/storetest"
@@ -37,6 +38,35 @@ func TestSegmentLiveCounts(t *testing.T) {
 		t.Error("no segment was compacted")
 	}
 }
+
+// CheckCounts compares the counters of the segments and the deltas with the keydir.
+func (s *Store) CheckCounts(t *testing.T) {
+	t.Helper()
+	checkCounts(t, s)
+	edited, total, bySegment := 0, int64(0), make([]int64, len(s.log.segments))
+	for p := range kv.Partition(kv.Partitions) {
+		for it := s.keydir.Seek(p, kv.Cursor{Hash: p.First()}); it.Next(); {
+			if d := s.log.deltas.find(it.At()); d != nil {
+				require.Equal(t, len(d) <= delta.Limit(int(it.Head().Length)), true)
+				edited, total = edited+1, total+measureDelta(d)
+				bySegment[it.At().Segment] += measureDelta(d)
+			}
+		}
+	}
+	require.Equal(t, len(s.log.deltas.byBase), edited)
+	require.Equal(t, s.log.deltas.memory, total)
+	for i, g := range s.log.segments {
+		if g != nil {
+			require.Equal(t, g.deltaMemory, bySegment[i])
+		}
+	}
+}
+
+// DeltaMemory returns the memory of the deltas, in bytes.
+func (s *Store) DeltaMemory() int64 { return s.log.deltas.memory }
+
+// LogBytes returns the bytes written to the segments.
+func (s *Store) LogBytes() int64 { return s.log.used }
 
 func checkCounts(t *testing.T, s *Store) {
 	t.Helper()

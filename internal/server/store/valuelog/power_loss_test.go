@@ -128,12 +128,15 @@ func TestPowerCutInside(t *testing.T) {
 // poolBatches is the number of batches that fill more segments than the pool keeps.
 const poolBatches = 12
 
+// batchVersions is the number of versions that one batch may use.
+const batchVersions = 4
+
 // drawBatch returns writes to one, a few or all of the keys. The last kind empties several segments at once.
 func drawBatch(rng *rand.Rand, keys int, version uint64) (batch []replica.Write) {
 	for _, key := range rng.Perm(keys)[:min(keys, draw.Burst(rng, keys))] {
 		value := storetest.DrawValue(rng)
 		if rng.IntN(2) == 0 { // a value that no other write has
-			value = noise(rng.IntN(3000), byte(version))
+			value = noise(rng.IntN(3000), byte(version/batchVersions))
 		}
 		batch = append(batch, live(fmt.Sprint("key ", key), value, version))
 	}
@@ -145,10 +148,12 @@ func powerCutInside(t *testing.T, seed uint64) {
 	disk, fills := &fillingDisk{FS: fs, free: ampleSpace, truncate: c.truncate}, seed%2 == 0
 	s := open(t, disk)
 	opened, checked := len(c.cuts), 0
+	require.NoError(t, s.RaiseLevel(kv.LevelEdits))
 	history := map[replica.LSN]storetest.State{}
 	keep := func() {
 		state := storetest.Check(t, s)
 		history[state.LSN] = state
+		require.Equal(t, s.CorruptCount(), 0)
 		for ; checked < len(c.cuts); checked++ { // at once, because each cut holds a copy of the volume
 			checkCut(t, &c.cuts[checked], checked >= opened, history, disk.free)
 			c.cuts[checked].fs = nil
@@ -165,12 +170,16 @@ func powerCutInside(t *testing.T, seed uint64) {
 		if burst == 0 {
 			burst, keys = draw.Burst(rng, poolBatches), 1+rng.IntN(30)
 		}
-		batch := drawBatch(rng, keys, i+1)
+		batch := drawBatch(rng, keys, (i+1)*batchVersions)
+		if rng.IntN(2) == 0 {
+			key := fmt.Sprint("edited ", rng.IntN(3))
+			batch = append(batch, storetest.DrawEdits(rng, s, 0, key, (i+1)*batchVersions, batchVersions)...)
+		}
 		apply(t, s, batch...)
 		keep()
 		switch {
 		case i%25 == 24:
-			require.Success(t)(s.Flush(0, kv.Version{Seq: i - rng.Uint64N(10)}))
+			require.Success(t)(s.Flush(0, kv.Version{Seq: (i - rng.Uint64N(10)) * batchVersions}))
 			keep()
 		case i%7 == 6:
 			require.Success(t)(s.Remove(0, batch[0].Key))

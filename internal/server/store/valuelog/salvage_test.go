@@ -15,10 +15,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/server/replica"
 	"github.com/distributedstorage/ds/internal/server/store/valuelog"
 	"github.com/distributedstorage/ds/internal/test/draw"
 	"github.com/distributedstorage/ds/internal/test/require"
+	"github.com/distributedstorage/ds/internal/test/storetest"
 )
 
 const (
@@ -34,11 +36,13 @@ type churn struct {
 	random  *rand.Rand
 	version uint64
 	values  map[string]string // empty for a deleted key; later values sort higher
+	latest  map[string]replica.Write
 }
 
 func newChurn(t *testing.T) *churn {
 	c := &churn{t: t, fs: vfs.NewMem(), random: rand.New(rand.NewPCG(1, 2)), values: map[string]string{}}
-	c.store = open(t, c.fs)
+	c.store, c.latest = open(t, c.fs), map[string]replica.Write{}
+	require.NoError(t, c.store.RaiseLevel(kv.LevelEdits))
 	t.Cleanup(func() { require.NoError(t, c.store.Close()) })
 	c.writeBatches(salvageKeys)
 	return c
@@ -46,18 +50,28 @@ func newChurn(t *testing.T) *churn {
 
 func (c *churn) pickKey() string { return fmt.Sprint("user:", c.random.IntN(salvageKeys)) }
 
+// planWrite returns a write of the key's next value. A tenth of the keys are long enough to get deltas.
+func (c *churn) planWrite(key string) replica.Write {
+	held := c.latest[key]
+	c.version++
+	c.values[key] = fmt.Sprintf("%020d", c.version)
+	if strings.HasSuffix(key, "0") {
+		c.values[key] += string(noise(160, 1))
+	}
+	c.latest[key] = live(key, []byte(c.values[key]), c.version)
+	return storetest.AsDelta(c.latest[key], held)
+}
+
 func (c *churn) writeBatches(n int) {
 	for range n {
 		var batch []replica.Write
 		for range 10 {
-			c.version++
-			key := c.pickKey()
-			c.values[key] = fmt.Sprintf("%020d", c.version)
-			batch = append(batch, live(key, []byte(c.values[key]), c.version))
+			batch = append(batch, c.planWrite(c.pickKey()))
 		}
 		apply(c.t, c.store, batch...)
 		key := c.pickKey()
 		c.values[key] = ""
+		delete(c.latest, key)
 		_, err := c.store.Remove(0, []byte(key))
 		require.NoError(c.t, err)
 		_, err = c.store.Sync()

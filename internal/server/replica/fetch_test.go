@@ -27,9 +27,12 @@ func (d coldStore) TryRead(db kv.DB, key, dst []byte, from *replica.Fetch) (kv.H
 
 func admittedBy(t testing.TB, s replica.Store) *peer {
 	p := &peer{t: t, replica: replica.New(replica.Config{Number: number}, s)}
-	if d, ok := s.(coldStore); ok {
+	switch d := s.(type) {
+	case coldStore:
 		p.store = d.Store
-	} else {
+	case editingStore:
+		p.store = d.Store
+	default:
 		p.store = s.(*memstore.Store)
 	}
 	p.begin()

@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"slices"
+
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
@@ -9,8 +11,9 @@ import (
 // whose value is corrupt or unreadable. One request covers scanBytes of entries, which is about a hundred
 // values.
 //
-// f.Sequence is the store's LSN when the request arrived. Values written since then are skipped: Apply has
-// just checked them, and a key that clients keep overwriting would otherwise delay the response forever.
+// f.Sequence is the store's LSN when the request arrived. A record written since then starts no disk read: Apply has
+// just checked a new value, and a key that clients keep overwriting would otherwise delay the response forever.
+// An edit keeps its base, so the read from before it still counts.
 //
 // The response waits until the records are synced. Otherwise a power loss could bring back the corrupt
 // predecessor of a repaired value after the router has dropped another replica.
@@ -30,12 +33,20 @@ func (s *Session) handleVerify(f *wire.Frame, out *Responses) error {
 		}
 		next.Advance(e.DB, kv.HashKey(e.DB, e.Key), e.Key)
 		_, lsn := s.r.store.Head(e.DB, e.Key)
-		if newest = max(newest, lsn); e.Head.Length == 0 || lsn > LSN(f.Sequence) {
+		if newest = max(newest, lsn); e.Head.Length == 0 {
+			continue
+		}
+		from, isWrittenSince := &s.fetch, lsn > LSN(f.Sequence)
+		if isWrittenSince {
+			from = &Fetch{values: slices.Clip(s.fetch.values)} // a read that is added to it never runs
+		}
+		status := s.r.store.Verify(e.DB, e.Key, from)
+		if isWrittenSince && status == StatusDeferred {
 			continue
 		}
 		reply.Count++
 		reply.Limit += e.Head.Length
-		if status := s.r.store.Verify(e.DB, e.Key, &s.fetch); status == wire.StatusCorrupt || status == wire.StatusFailed {
+		if status == wire.StatusCorrupt || status == wire.StatusFailed {
 			reply.Value = wire.AppendEntry(reply.Value, &e)
 		}
 	}

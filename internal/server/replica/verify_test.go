@@ -40,3 +40,23 @@ func TestVerifySkipsValuesWrittenMeanwhile(t *testing.T) {
 	p.sync()
 	expect(t, "the response", p.resumeAll(p.session.TakeDeferred()), "2 verify more=false values=0")
 }
+
+// editingStore keeps a key's value at one place, as a log does for edits.
+type editingStore struct{ *memstore.Store }
+
+func (d editingStore) Verify(db kv.DB, key []byte, from *replica.Fetch) wire.Status {
+	if _, found, _ := from.Get(0); !found {
+		from.Add(0, func() ([]byte, error) { return nil, nil })
+		return replica.StatusDeferred
+	}
+	return wire.StatusCorrupt
+}
+
+// An edit does not replace a corrupt base, so the scrub must report a key that clients keep editing.
+func TestVerifyReportsValuesEditedMeanwhile(t *testing.T) {
+	p := admittedBy(t, editingStore{memstore.New()})
+	base := set(keyA, 5, "a")
+	p.send(base).send(verifyPartitionOf(keyA)).send(asDelta(set(keyA, 6, "a"), base)).handle()
+	p.sync()
+	expect(t, "the response", p.resumeAll(p.session.TakeDeferred()), "2 verify more=false values=1 0/key-a")
+}

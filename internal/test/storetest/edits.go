@@ -107,6 +107,7 @@ func deltasNeedTheirBase(b *fixture) {
 			"another base checksum":   func(w *replica.Write) { w.Base.Checksum++ },
 			"the version of the base": func(w *replica.Write) { w.Head.Version = base.Head.Version },
 			"an older version":        func(w *replica.Write) { w.Head.Version.Seq = 1 },
+			"another length":          func(w *replica.Write) { w.Head.Length++ },
 		} {
 			w := AsDelta(next, base)
 			spoil(&w)
@@ -115,6 +116,9 @@ func deltasNeedTheirBase(b *fixture) {
 	}
 	next := changeByte(base, 100)
 	b.mustRefuse("a wrong result", wire.NoBase, withBadChecksum(AsDelta(next, base)))
+	longer := base
+	longer.Value = append(slices.Clone(base.Value), 0)
+	b.mustRefuse("a longer base", wire.NoBase, AsDelta(next, longer))
 	b.mustHold(base)
 	b.mustApply(wire.Applied, AsDelta(next, base))
 	b.mustRefuse("a repeated delta", wire.NoBase, AsDelta(next, base))

@@ -2,6 +2,7 @@ package replica_test
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -181,6 +182,24 @@ func TestDeltas(t *testing.T) {
 	expect(t, "the value", p.send(get(keyA)).handle(), `5 read status=0 v7 "`+padding+`b"`)
 }
 
+// A store reserves space for whole values, so a few short frames must not add up to a huge batch.
+func TestDeltasOfLongValuesEndABatch(t *testing.T) {
+	p, padding := admitted(t), strings.Repeat("x", replica.DefaultBatchBytes/2)
+	held := set(keyA, 1, padding)
+	p.send(held).handle()
+	p.sync()
+	for version := range uint64(5) {
+		next := set(keyA, version+2, padding+string(rune('a'+version)))
+		p.send(asDelta(next, held))
+		held = next
+	}
+	p.handle()
+	expect(t, "the batches", p.sync(), `
+		2 apply outcome=0 v2 lsn=102 and 1 more
+		4 apply outcome=0 v4 lsn=103 and 1 more
+		6 apply outcome=0 v6 lsn=104`)
+}
+
 func TestBrokenRequestsCloseTheLink(t *testing.T) {
 	change := func(f wire.Frame, do func(*wire.Frame)) wire.Frame { do(&f); return f }
 	a := set(keyA, 5, "a")
@@ -199,6 +218,7 @@ func TestBrokenRequestsCloseTheLink(t *testing.T) {
 		"delta's base zero": {change(d, func(f *wire.Frame) { f.Value = make([]byte, 20) }), "delta of 20 bytes"},
 		"delta to nothing":  {change(d, func(f *wire.Frame) { f.Head.Length = 0 }), "length 0"},
 		"delta to too much": {change(d, func(f *wire.Frame) { f.Head.Length = 1<<20 + 1 }), "length 1048577"},
+		"delta too long":    {change(d, func(f *wire.Frame) { f.Value = slices.Concat(f.Value, make([]byte, 2049)) }), "delta of 2067 bytes"},
 		"delta's tombstone": {change(d, func(f *wire.Frame) { f.Head.Kind = kv.Tombstone }), "kind 2"},
 		"list partition":    {wire.Frame{Type: wire.List, Partition: 1024}, "partition 1024"},
 		"digest range":      {wire.Frame{Type: wire.Digest, Partition: 1000, Count: 25}, "25 partitions"},

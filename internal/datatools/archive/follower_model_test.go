@@ -10,9 +10,12 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/internal/kv/changes"
+	"github.com/distributedstorage/ds/internal/kv/delta"
 	"github.com/distributedstorage/ds/internal/test/draw"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
+
+const farExpiry = 3 * scriptStart
 
 // A standby lags by up to more segments than it downloads at once, with flushes and new bases among them. After each
 // poll, the standby and a restore of the newest point have the model's keys.
@@ -55,12 +58,15 @@ func (s *script) drawPoint(random *rand.Rand, model map[string]*record) {
 	case 3, 4, 5:
 		s.addTombstones(0, key)
 		delete(model, key)
+	case 6, 7, 8, 9:
+		if old := model[key]; old != nil && old.Head.Length >= delta.MinValue && old.Head.Length <= delta.MaxValue {
+			model[key] = s.renew(old, farExpiry*random.Int64N(2))
+		}
 	default:
-		size := []int{0, 1, 100, cursorBytes + 1}[random.IntN(4)]
+		size := []int{0, 1, 100, delta.MinValue, cursorBytes + 1}[random.IntN(5)]
 		if random.IntN(30) == 0 {
 			size = largeBytes + 1
 		}
-		const farExpiry = 3 * scriptStart
 		model[key] = s.setRandom(0, key, size, farExpiry*random.Int64N(2))
 	}
 	s.cut(flags)

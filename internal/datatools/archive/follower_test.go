@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bytes"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	roles "github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/changes"
+	"github.com/distributedstorage/ds/internal/kv/delta"
 	"github.com/distributedstorage/ds/internal/ops/health"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
@@ -148,6 +150,33 @@ func TestFollowerKeepsItsPointAfterAFailure(t *testing.T) {
 	require.Equal(t, c.Role, roles.Applying)
 	require.Equal(t, c.place.Mark, point)
 	require.Equal(t, c.place.Toward, refused.Segment)
+}
+
+// The script's clock is years behind, so the standby gets each value after its first expiry.
+func TestFollowerRenewsItsOwnValues(t *testing.T) {
+	t.Parallel()
+	s, standby := newFollowedScript(t, 1), newAppliedStore(t, embed.RouterConfig{})
+	standby.becomeStandby()
+	r := s.setRandom(0, "k", delta.MinValue, s.next.Time+5000)
+	s.point()
+	require.NoError(t, standby.follow(s))
+	require.Equal(t, standby.reply("EXISTS", "k"), "0")
+	r = s.renew(r, farExpiry)
+	s.point()
+	require.NoError(t, standby.follow(s))
+	require.Equal(t, standby.reply("GET", "k") == string(r.value), true)
+
+	for _, words := range [][]string{{"DELETE", "0", "k"}, {"SET", "0", "k", "0", "0", "0", fmt.Sprint(kv.Checksum(kv.Live, 0, nil)), ""}} {
+		c := standby.claim()
+		require.NoError(t, c.setRole(roles.Applying, c.place))
+		require.Success(t)(c.Call(append([]string{"DS", "APPLY"}, words...)...))
+		r = s.renew(r, r.Head.Expiry+1)
+		s.point()
+		require.ErrorContains(t, standby.follow(s), "NOVALUE")
+		require.NoError(t, standby.follow(s)) // a reload
+		require.Equal(t, standby.reply("GET", "k") == string(r.value), true)
+		require.Equal(t, standby.reply("PEXPIRETIME", "k"), fmt.Sprint(r.Head.Expiry))
+	}
 }
 
 // Only a forced promotion may leave points behind, and none may use a part of a batch.

@@ -15,6 +15,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/ops/health"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -48,10 +49,11 @@ func TestEveryFormatStaysReadable(t *testing.T) {
 	if *newSample {
 		writeSample(t)
 	}
-	for version := 1; version <= format; version++ {
+	for version := 1; version <= renewalFormat; version++ {
 		store, want := readSample(t, version)
 		require.Equal(t, describePoint(t, latest(t, store)), want)
 		a := open(t, store)
+		require.Equal(t, a.newest.LastRenewal != 0, version >= renewalFormat)
 		require.Success(t)(a.Verify(t.Context(), time.Time{}))
 		timeline, err := a.ReadTimeline(t.Context(), 10)
 		require.NoError(t, err)
@@ -60,7 +62,7 @@ func TestEveryFormatStaysReadable(t *testing.T) {
 }
 
 func TestLostPages(t *testing.T) {
-	store, _ := readSample(t, format)
+	store, _ := readSample(t, renewalFormat)
 	p := latest(t, store)
 	for _, r := range p.image.recent.records {
 		r.Damaged = r.DB == kv.Pages
@@ -103,6 +105,15 @@ func writeSample(t *testing.T) {
 	s.do("HPEXPIREAT", "paged-hash", expiry, "FIELDS", 1, 0)
 	s.do("HPEXPIRE", "expiring", 1, "FIELDS", 1, "expired")
 	s.do("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('one', function() return 1 end)")
+	firstExpiry := time.Now().UnixMilli() + 9000
+	s.do("SET", "renewed-string", strings.Repeat("v", 2000), "PXAT", firstExpiry)
+	s.do("HSET", "renewed-hash", "f", strings.Repeat("v", 2000))
+	s.do("PEXPIREAT", "renewed-hash", firstExpiry)
+	written := time.Now().UnixMilli()
+	s.awaitReport("the values", func(r health.Archive) bool { return r.Newest > written })
+	s.do("PEXPIREAT", "renewed-string", expiry)
+	s.do("PERSIST", "renewed-hash")
+	s.awaitReport("their first expiry", func(r health.Archive) bool { return r.Newest > firstExpiry })
 	require.NoError(t, p.stop())
 	point := latest(t, s.bucket)
 	var text bytes.Buffer
@@ -110,7 +121,7 @@ func writeSample(t *testing.T) {
 		require.NoError(t, pem.Encode(&text, &pem.Block{Type: segmentName(n), Bytes: []byte(s.bucket.get(n))}))
 	}
 	text.WriteString(describePoint(t, point))
-	f, err := os.OpenFile(fmt.Sprintf("testdata/format%d.txt", format), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	f, err := os.OpenFile(fmt.Sprintf("testdata/format%d.txt", renewalFormat), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	require.NoError(t, err)
 	defer f.Close()
 	require.Success(t)(text.WriteTo(f))

@@ -89,6 +89,33 @@ func TestHandoverKeepsHeadersSmall(t *testing.T) {
 	}
 }
 
+func TestOutdatedFollowsTheLastOtherOwner(t *testing.T) {
+	h := &header{Mark: Mark{Segment: 1}, Handover: handover{Segment: 1, Owner: "a"}}
+	for i, step := range []struct {
+		level kv.FormatLevel // of the last segment before the handover
+		owner string
+		want  bool
+	}{
+		{kv.LevelSites, "", false}, {kv.LevelSites, "a", false}, // a demotion is called off
+		{kv.LevelSites, "", false}, {kv.LevelSites, "b", true},
+		{kv.LevelEdits, "", true}, {kv.LevelEdits, "b", true},
+		{kv.LevelEdits, "a", false}, {kv.LevelSites, "c", true},
+	} {
+		h.Settings.Level = step.level
+		h = h.followWithHandover(handover{Owner: step.owner})
+		s := &stream{archiver: &archiver{spool: new(spool)}, writer: new(segmentWriter)}
+		s.spool.last.Store(h.follow(new(changes.Cut), 0))
+		s.writer.settings.Level = kv.LevelEdits
+		require.Equal(t, s.acceptsRenewals(), false) // the settings may be those of the former owner
+		s.filter.stored = new(changes.Cut)
+		if h.Handover.Outdated != step.want || s.acceptsRenewals() == step.want {
+			t.Errorf("step %d: the handover is %+v", i, h.Handover)
+		}
+		s.writer.settings.Level = kv.LevelSites
+		require.Equal(t, s.acceptsRenewals(), false)
+	}
+}
+
 func TestLostWritesAreKept(t *testing.T) {
 	s := newScript(t)
 	note, err := s.writer.spool.keepLostWrites()

@@ -25,7 +25,7 @@ func TestDefectsAreNamed(t *testing.T) {
 	for _, n := range []int64{4, 6} { // in the middle, and at the end
 		intact := s.get(n)
 		flip := func(i int) string { return intact[:i] + string([]byte{^intact[i]}) + intact[i+1:] }
-		future := "DSAR\x02\x00\x00\x00\x00\x00"
+		future := "DSAR\x03\x00\x00\x00\x00\x00"
 		sum := sha256.Sum256([]byte(future))
 		other.point()
 		for content, want := range map[string]Defect{

@@ -27,6 +27,9 @@ func (s *site) apply(p *Point, from place) error {
 		return err
 	}
 	next := p.image.scan(0, kv.Pages, nil)
+	if from.Segment == 0 {
+		next = markRenewalsDamaged(next)
+	}
 	first, err := next()
 	if err != nil {
 		return err

@@ -179,6 +179,19 @@ func TestFollowerRenewsItsOwnValues(t *testing.T) {
 	}
 }
 
+// Another reload would not help.
+func TestFollowerLosesAKeyWhoseValueTheArchiveLacks(t *testing.T) {
+	t.Parallel()
+	s, standby := newFollowedScript(t, 1), newAppliedStore(t, embed.RouterConfig{})
+	standby.becomeStandby()
+	s.set(0, "a")
+	s.renew(newString(0, "lost", "v", 0, 0), farExpiry)
+	point := s.point()
+	require.NoError(t, standby.follow(s))
+	require.Equal(t, standby.reply("KEYS", "*"), "[a]")
+	require.Equal(t, standby.claim().place.Mark, point)
+}
+
 // Only a forced promotion may leave points behind, and none may use a part of a batch.
 func TestAppointedStandbyTakesOfficeWithAWholePoint(t *testing.T) {
 	earlier, last := Mark{Segment: 4}, Mark{Segment: 5}

@@ -4,12 +4,13 @@ import (
 	"bytes"
 
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/changes"
 	"github.com/distributedstorage/ds/internal/kv/delta"
 )
 
 // An image keeps a key's newest renewal beside its newest whole record, so the order of their arrival is irrelevant.
 // Readers get them joined. A renewal without its value stays alone: a standby has that value already, and any other
-// reader reports the key as damaged.
+// reader reports the key as damaged, as a reload does.
 
 // renewalSlackMillis is how long after its expiry a value is kept for a renewal, in case a clock has gone back.
 const renewalSlackMillis = 60_000
@@ -65,5 +66,16 @@ func joinRenewals(next cursor) cursor {
 		}
 		ahead = r
 		return &renewal, nil
+	}
+}
+
+// markRenewalsDamaged is for a reload. The standby has no earlier values then, so a renewal would fail each attempt.
+func markRenewalsDamaged(joined cursor) cursor {
+	return func() (*record, error) {
+		r, err := joined()
+		if r != nil && r.Renewal {
+			r = &record{Record: changes.Record{Entry: r.Entry, Damaged: true}}
+		}
+		return r, err
 	}
 }

@@ -173,6 +173,9 @@ func (p *Point) readBody(d *download) (t trailer, err error) {
 }
 
 func (p *Point) addRecord(r *record) error {
+	if known, err := p.image.hasIntactCopy(r); known || err != nil {
+		return err
+	}
 	if p.admit == nil {
 		return p.image.add(r)
 	}

@@ -79,3 +79,13 @@ func markRenewalsDamaged(joined cursor) cursor {
 		return r, err
 	}
 }
+
+// hasIntactCopy reports whether a record is damaged, and a renewal in the image has its head and a value. The record
+// must stay out then, because it would replace the earlier version that has that value.
+func (m *image) hasIntactCopy(r *record) (bool, error) {
+	if !r.Damaged || !m.hasRenewals {
+		return false, nil
+	}
+	found, err := m.find(r.DB, r.Key)
+	return found != nil && found.Head == r.Head && found.hasValue(), err
+}

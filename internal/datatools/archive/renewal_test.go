@@ -75,6 +75,11 @@ func (s *script) drawSessionPoint(random *rand.Rand, model sessions) (Mark, sess
 			s.addScanned(model[key], model[key].Damaged)
 		}
 		flags |= changes.EndsBase
+	case 2, 3, 4: // a catch-up finds every replica corrupt
+		for _, key := range keys {
+			s.addScanned(model[key], true)
+		}
+		s.cut(0)
 	}
 	for range random.IntN(8) + draw.Burst(random, 8) {
 		s.drawSessionChange(random, model)

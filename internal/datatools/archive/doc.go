@@ -18,10 +18,11 @@
 //	         kv.Checksum u64 | length of the value u32 | length of the key u32 | key | value
 //
 // The tag is 'r', or 'd' for a record that was corrupt on every replica, whose value is left out. Format 2
-// adds 'n', for a renewal (renewal.go), which has the value of the key's newest whole record. Only a segment with a
-// renewal has that format. Values are
-// as the servers store them (package tree). Readers ignore unknown JSON fields, and refuse an unknown format
-// or type. So a new type needs no new format, and the points before its first record stay readable by earlier
+// adds 'n', for a renewal (renewal.go), which has the value of the key's newest whole record. A segment has that
+// format only if it, or one since the start of its base, has a renewal.
+//
+// Values are as the servers store them (package tree). Readers ignore unknown JSON fields, and refuse an unknown
+// format or type. So a new type needs no new format, and the points before its first record stay readable by earlier
 // releases. The first line holds for all formats, so a reader can tell a later one from damage.
 //
 // A header has the checksums of its body and of the previous header. It also names its base, the latest

@@ -194,3 +194,19 @@ func TestFlushOfRenewedKeys(t *testing.T) {
 		require.Equal(t, strings.Contains(describeRows(history), "3 +0 ~1 <0 -0 0:k, 4 +0 ~0 <0 -1 0:k"), true)
 	}
 }
+
+// Release 0.6 must not add a segment meanwhile, because it would drop LastRenewal from the header.
+func TestLaterFormatLastsUntilTheNextBase(t *testing.T) {
+	s := newScript(t)
+	r := s.setRandom(0, "k", delta.MinValue, 0)
+	s.point() // 3
+	s.renew(r, 0)
+	s.point()
+	s.point()
+	s.handOver(0, "a") // 6 to 8
+	var formats []uint16
+	for n := int64(3); n <= 8; n++ {
+		formats = append(formats, le.Uint16([]byte(s.get(n)[len(magic):])))
+	}
+	require.Equal(t, fmt.Sprint(formats), "[1 2 2 2 2 1]")
+}

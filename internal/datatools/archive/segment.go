@@ -16,7 +16,8 @@ import (
 
 const (
 	magic = "DSAR"
-	// Only a segment with renewals has the later format.
+	// The later format lasts from a renewal until a base is complete. An earlier release would otherwise add a header
+	// without LastRenewal, and restores would drop values that they need.
 	firstFormat, renewalFormat = 1, 2
 	prefixBytes                = len(magic) + 2 + 4
 	maxHeaderBytes             = 16 << 10 // with the prefix and the checksum
@@ -76,7 +77,7 @@ type trailer struct {
 func (h *header) seal() []byte {
 	text, _ := json.Marshal(h) // cannot fail
 	format := uint16(firstFormat)
-	if h.LastRenewal == h.Segment {
+	if h.LastRenewal != 0 && h.LastRenewal >= h.Base.First {
 		format = renewalFormat
 	}
 	b := append(le.AppendUint32(le.AppendUint16([]byte(magic), format), uint32(len(text))), text...)

@@ -116,6 +116,20 @@ func TestOutdatedFollowsTheLastOtherOwner(t *testing.T) {
 	}
 }
 
+// Two sites are upgraded with a switchover, and raise their level afterwards.
+func TestUpgradeOfTheOwnerAllowsRenewals(t *testing.T) {
+	for level, isOutdated := range map[kv.FormatLevel]bool{kv.LevelSites: false, kv.LevelEdits: true} {
+		s := newFollowedScript(t, 1)
+		s.point()
+		s.writer.settings.Level = level
+		s.handOver(0, "a")
+		require.Equal(t, open(t, s).newest.Handover.Outdated, true)
+		s.writer.settings.Level = kv.LevelEdits
+		s.point()
+		require.Equal(t, open(t, s).newest.Handover.Outdated, isOutdated)
+	}
+}
+
 func TestLostWritesAreKept(t *testing.T) {
 	s := newScript(t)
 	note, err := s.writer.spool.keepLostWrites()

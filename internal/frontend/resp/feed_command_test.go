@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -29,4 +30,18 @@ func TestPollingIsNotClientTraffic(t *testing.T) {
 	require.Equal(t, len(r.host.slow), 0)
 	require.Equal(t, r.host.counters.Calls(), 0)
 	require.Equal(t, r.host.counters.Histograms(), NewCounters().Histograms())
+}
+
+func TestFeedReadOptions(t *testing.T) {
+	const both = step.FeedNoScan | step.FeedRenewals
+	for options, want := range map[string]int64{
+		"": 0, "NOSCAN": step.FeedNoScan, "renewals": step.FeedRenewals, "NOSCAN RENEWALS": both, "RENEWALS noscan": both,
+	} {
+		inputs := newRig(nil).s.Feed([]byte("DS FEED READ position "+options+"\r\n"), nil)
+		require.Equal(t, len(inputs), 1)
+		require.Equal(t, [2]int64{inputs[0].N, inputs[0].M}, [2]int64{step.FeedRead, want})
+	}
+	for _, line := range []string{"READ", "READ position RENEWAL", "READ position NOSCAN x", "BASE RENEWALS"} {
+		expect(t, newRig(nil).callLines("DS FEED "+line), "-ERR syntax error")
+	}
 }

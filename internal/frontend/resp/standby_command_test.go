@@ -105,6 +105,7 @@ func TestApplierSendsMalformedCommands(t *testing.T) {
 	for _, line := range []string{
 		"STANDBY SET king 0 0 p", "STANDBY SET loading -1 0 p", "STANDBY SET loading 0 1048576 p", "STANDBY DEMOTE",
 		"APPLY SET 0 k", "APPLY SET 0 k 256 0 0 0 v", "APPLY DELETE 65536 k", "APPLY DELETE -1 k", "APPLY SWAP 0 x", "APPLY ERASE 0",
+		"APPLY RENEW 0 k 0 0 0", "APPLY RENEW 0 k 0 0 0 0 v", "APPLY RENEW 0 k 256 0 0 0", "APPLY RENEW 0 k 0 0 0 -1",
 	} {
 		expect(t, newRig(nil).callLines("DS "+line), "-ERR syntax error")
 	}
@@ -137,6 +138,18 @@ func TestApplierSendsMalformedCommands(t *testing.T) {
 	}
 }
 
+func TestOnlySomeRecordsAreRenewed(t *testing.T) {
+	const refused = "-ERR invalid record: no such record is renewed"
+	for storedType := range kv.Types + 1 {
+		want := "+OK"
+		if storedType == kv.Types || storedType.HasExpiringFields() {
+			want = refused
+		}
+		expect(t, newRig(nil).callLines("DS APPLY RENEW 0 k "+strconv.Itoa(int(storedType))+" 1 0 0"), want)
+	}
+	expect(t, newRig(nil).callLines("DS APPLY RENEW 0 k 0 -1 0 0"), refused)
+}
+
 func TestLibrariesOfAStandby(t *testing.T) {
 	r := newRig(nil)
 	r.setRole(status.Applying, CheckReplica)
@@ -165,11 +178,12 @@ func TestEveryArgumentOfAnActionIsApplied(t *testing.T) {
 		"SET 1 k 2 3 -4 18446744073709551615 v": {
 			Kind: step.ApplySet, DB: 1, Key: k, Type: 2, Expiry: 3, WallOffset: -4, Checksum: 1<<64 - 1, Value: v,
 		},
-		"LOST 1 k 2 3 4 5": {Kind: step.ApplyLost, DB: 1, Key: k, Type: 2, Expiry: 3, WallOffset: 4, Checksum: 5},
-		"DELETE 1 k":       {Kind: step.ApplyDelete, DB: 1, Key: k},
-		"FLUSH 1":          {Kind: step.ApplyFlush, DB: 1},
-		"SWAP 1 2":         {Kind: step.ApplySwap, DB: 1, N: 2},
-		"CLEAR 7":          {Kind: step.ApplyClear, N: 7},
+		"LOST 1 k 2 3 4 5":   {Kind: step.ApplyLost, DB: 1, Key: k, Type: 2, Expiry: 3, WallOffset: 4, Checksum: 5},
+		"renew 1 k 2 3 -4 5": {Kind: step.ApplyRenew, DB: 1, Key: k, Type: 2, Expiry: 3, WallOffset: -4, Checksum: 5},
+		"DELETE 1 k":         {Kind: step.ApplyDelete, DB: 1, Key: k},
+		"FLUSH 1":            {Kind: step.ApplyFlush, DB: 1},
+		"SWAP 1 2":           {Kind: step.ApplySwap, DB: 1, N: 2},
+		"CLEAR 7":            {Kind: step.ApplyClear, N: 7},
 	} {
 		words := bytes.Fields([]byte(line))
 		if got, ok := parseAction(words[0], words[1:]); !ok || !reflect.DeepEqual(got, want) {

@@ -68,7 +68,7 @@ func listSwaps(to *changes.Cut, visible []kv.DB) (swaps []Action, err error) {
 }
 
 // ForRecord returns the action for the newest record of a key or page, if it needs one. The caller adds the value
-// to a step.ApplySet. r is a renewal only if the batch has no value for its key.
+// to a step.ApplySet. r is a renewal only if the batch is no reload, and has no value for its key.
 func ForRecord(to *changes.Cut, r *changes.Record) (a Action, needed bool) {
 	a = Action{DB: r.DB, Key: r.Key}
 	if r.DB != kv.Pages {

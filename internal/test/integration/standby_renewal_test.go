@@ -4,8 +4,6 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
-	"io/fs"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -14,21 +12,6 @@ import (
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 )
-
-// measureArchive returns the size of the segments in a directory.
-func measureArchive(t *testing.T, dir string) (bytes int64) {
-	require.NoError(t, filepath.WalkDir(dir, func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || filepath.Ext(name) != ".seg" {
-			return err
-		}
-		info, err := entry.Info()
-		if err == nil {
-			bytes += info.Size()
-		}
-		return err
-	}))
-	return bytes
-}
 
 // describeSessions returns the values and expiries of keys.
 func (s *site) describeSessions(keys []string) string {
@@ -82,7 +65,7 @@ func TestSessionsOutliveTheirFirstExpiry(t *testing.T) {
 	p.Set(ctx, "written", "v", 0)
 	require.Success(t)(p.Exec(ctx))
 	standby.awaitKey("written")
-	bytesBefore := measureArchive(t, location)
+	bytesBefore := measureDirectory(t, location)
 	require.NoError(t, standby.process.Stop())
 	renewAll := func() {
 		for _, key := range keys {
@@ -99,7 +82,7 @@ func TestSessionsOutliveTheirFirstExpiry(t *testing.T) {
 		return isLate
 	})
 	primary.setArchived("late")
-	if grown := measureArchive(t, location) - bytesBefore; grown > sessions*valueBytes/2 {
+	if grown := measureDirectory(t, location) - bytesBefore; grown > sessions*valueBytes/2 {
 		t.Errorf("the renewals have added %d bytes to the archive", grown)
 	}
 	want := primary.describeSessions(keys)

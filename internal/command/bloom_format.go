@@ -15,6 +15,14 @@ import (
 //	tree 1  the settings, and then one item for each layer. They have no keys, and are encoded as in a header
 //
 // So an empty filter of any capacity takes no space, and an add patches one small item beside its bits.
+//
+// An add sets each bit with a patch (internal/kv/tree/patch.go), so dozens of scattered changes share a buffer of
+// the tree. Pieces of 16 bytes keep a nearly empty filter small, and make a full one take 1.4 times its bits.
+// Rejected: the longer pieces of strings; a list of pending hashes, which saves a little more CPU time, but which
+// every export would have to merge; a filter inside a string, which TYPE, dumps and salvage could not tell apart.
+//
+// The defaults for a new filter are flags and not CONFIG parameters, so the journal has no setting that release
+// 0.5.0 does not know.
 type filter struct {
 	bloom.Filter // without layers if the key does not exist, or if their page is missing
 	bits         *pieces

@@ -24,6 +24,13 @@ import (
 //
 // An expiry is on the clock by which records expire. It does not follow from the ID, which is far ahead of
 // the time after a client has chosen such an ID, or after the wall clock has stepped back.
+//
+// A pair is stored in the same write as its entry. A repeat is a write too, so its reply waits until the entry is
+// durable. Each XADD removes a few expired pairs, so there is no timer. Rejected: keeping the pairs in the router's
+// memory, which is lost in the failover that causes the repeat.
+//
+// XCFGSET clears the pairs only if it changes a setting, because producers call it at each start. XNACK gives an
+// entry to the consumer "", which needs no new kind of item.
 var (
 	pairsByExpiryPrefix  = []byte{0, 1}
 	pairsByMessagePrefix = []byte{0, 2}

@@ -16,6 +16,16 @@ import (
 // Pieces do not overlap, and the last one ends where the string does. The bytes between two pieces are zero, so
 // a write at a high offset costs no more than any other. New pieces are aligned to tree.Config.PieceBytes, which
 // is not part of the format.
+//
+// Up to --max-value, SET writes one record without a read, and only a partial write cuts a long string into pieces.
+// Rejected: paging every long string, which would make cached files depend on all partitions; pieces addressed by
+// rank, with which one bit at a high offset writes all zeros before it; larger pieces, which do not fit into the
+// tree's buffers.
+//
+// Above --max-value a string is always paged, so that limit still bounds every record. The transaction budget bounds
+// a command that needs the whole string, and the parser discards a longer value as it arrives. GET streams a
+// snapshot, because new keys can lower that budget after the write. BITOP works in windows. Rejected: letting BITOP
+// fail at that budget, because an append-only file or a replication stream may contain it.
 type pieces struct {
 	c    *tree.Collection
 	e    *Env

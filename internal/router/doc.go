@@ -13,4 +13,15 @@
 // the archive on in every deployment, and the router has neither an S3 client nor a second implementation of
 // the backup. The child passes socket pairs over its standard input, and so needs no credentials. The router
 // raises the archive's alarm, because a dead archiver reports nothing.
+//
+// The stop that leaves no quorum completes the archive (archive_stop.go, internal/router/failover/last_stop.go).
+// Rejected: doing so at every handover, which would make clients wait for the bucket.
+//
+// A store that starts holds its writes until its archiver has looked for a handover of the archive, for 5 s at most
+// (archive_owner.go). A failover holds none. Rejected: refusing writes until the bucket responds, which would make
+// every restart depend on it.
+//
+// Every router runs an indexer as a child, but only while there are indexes (indexer.go), so a new leader has the
+// rows in memory. The leader reads the definitions when its core has written them, and tells the followers. The
+// indexer too reaches the store through inherited sockets, and needs no password or certificate.
 package router

@@ -6,6 +6,10 @@
 //
 // The servers' links have no socket (link.Local). The router's port stays open for servers in other processes.
 //
+// After a sync of a millisecond or more, another goroutine may write the replies, so that they overlap with the next
+// sync (internal/router/step.go, internal/server/group_commit.go). Rejected: doing so after every sync, because on a
+// local disk the wake-up costs more than it saves.
+//
 // An import (import.go), which package volume decides on, loads Redis' data into a private store. For append-only
 // files, that store's clock is set back, or a key would expire before the command that renews it. Rejected: rewriting
 // each expiry, which needs a rule for every command and a second pass.

@@ -36,4 +36,16 @@
 //     To detect that, the journal learns of each cut before the reader does.
 //  9. Clients never wait for the reader. A full backlog closes the feed, a scan uses at most a quarter of
 //     any request limit, and a base yields to clients as repairs do.
+//
+// # Decisions
+//
+// Only the servers' capacity shortens the hold, and then to ten seconds. Held tombstones do not count toward
+// maxmemory. Rejected: ending the hold at once, or at maxmemory, which would cost a full cache a base for each
+// failover.
+//
+// An archive belongs to one history of one store (rule 8). The price is that a store that is rolled back to copies
+// of its volumes needs a new prefix too.
+//
+// A promotion is a failover for the archive (succession.go). The price is a base if the sites' expiry clocks
+// disagree. Rejected: a clock and flushes for each owner in the archive, which every reader would have to apply.
 package feed

@@ -13,4 +13,10 @@
 //
 // The standby assigns its own versions. That is safe because the feed never has an older record of a key in a later
 // segment, except for a tombstone of a key that is absent anyway. The simulator checks that.
+//
+// The archive is the redo log of a batch: the journal records only that one is in progress. Rejected: one
+// transaction for each batch, because a batch after a gap has no bound.
+//
+// A key's expiry crosses between the sites on the wall clock. Those of hash fields are inside pages, and stay on the
+// primary's expiry clock.
 package follow

@@ -11,4 +11,15 @@
 //
 // The package also assigns versions and tracks which are settled, including across router crashes
 // (settled.go).
+//
+// # Decisions
+//
+// The hints of a commit group share one journal row (group_row.go). A second row marks those that end before the
+// others, and a start gives each hint that it finds its own rows. Rejected: leaving an ended hint unmarked until its
+// row goes, with which a crash would revive a key that was deleted meanwhile; one log of such rows, whose oldest
+// record would keep all later ones.
+//
+// After a router crash, reads write suspect versions back (suspects.go) until the sweep has found the partition's
+// replicas equal. Rejected: servers that list their latest writes to a new router. Either requests would wait for
+// servers that are down, or the write-back would still be needed.
 package hints

@@ -54,4 +54,8 @@
 // key's new record. After any loss, an inspection of all keys (inspection.go) removes the collections that
 // a stale replica has revived without pages, and counts the damaged ones. Rejected: deleting every damaged
 // key, which may be salvaged.
+//
+// A standby defers only the deletions of pages that a snapshot pins (passive.go). A restart forgets those, which
+// wastes at most the snapshot's size on disk until the next reload or promotion. A reload first erases all pages,
+// because two histories can share a page ID.
 package pages

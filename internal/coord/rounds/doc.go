@@ -65,4 +65,42 @@
 // A page that is not in memory appears empty (collections.go). The round notes it, discards its results,
 // reads all noted pages at once and runs again. So fifty commands wait for one round trip. The trees in
 // memory are compared with the record before each use, so nothing is ever rolled back.
+//
+// The record cache is inside the core (recall.go). Rejected: a cache in front of the core, which every change would
+// have to invalidate.
+//
+// A string that was written whole stays in the fetch cache while commands read parts of it (fetch_cache.go). The
+// price is one whole fetch for the first read, and for each read of a string that does not fit. Rejected: paging at
+// an import, which can't tell a bitmap from a file, and misses SET and stored data; paging at a read, which would
+// make the read a write; reading a range from a server, which needs a new link protocol and checksums for parts of a
+// value.
+//
+// Transactions share their syncs by early lock release (commit_group.go). Rejected: batches under one lock, which
+// end at each script whose keys were not foreseen.
+//
+// The writes around a pipeline's message or blocking pop share a sync (turns.go). Rejected: letting the later
+// commands go ahead, because other clients would see them before the message.
+//
+// A script runs on copies of its records, so killing it leaves no effect. It may become a long run (txn_long.go).
+// Rejected: a budget that keeps every script short, with which a job queue stops for good once its backlog is too
+// large.
+//
+// A listing or a count asks one replica of each partition, and the core itself falls back to all replicas
+// (key_range.go, range_batch.go). Rejected: always sending a request for each partition and replica; a fallback in
+// each command that lists keys.
+//
+// A transaction takes its locks before it asks for a grant (txn_grants.go). Rejected: a grant before the locks,
+// because arguments don't tell how much a transaction reads, and a grant that waits for keys can't be preempted;
+// running the transactions of all clients one at a time while memory is short; a separate budget for replies that
+// pass slow downloads, which the spool makes unnecessary.
+//
+// Bulk transactions take turns (txn_bulk.go), at the price that they do not overlap. Rejected: several journal steps
+// in flight, which the same raft log would still order; overlapping one transaction's commit with the writes of the
+// one before, with which Pebble stores most values a second time.
+//
+// The core keeps only the key of a durable delivery (deliveries.go), and reads the row back to return the job. So a
+// paused worker holds no job in memory. Above the journal's budget, blocking pops wait. Other pops get BUSY, because
+// they could wait forever for the receipt of a later reply in their own pipeline. A scheduled job also returns if
+// the store refuses its push, or each poll of a full store would destroy one. Rejected: a hidden list of jobs in
+// progress, which makes each pop a transaction and each confirmation a write.
 package rounds

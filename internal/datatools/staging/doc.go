@@ -10,5 +10,8 @@
 //
 // A string that is too long for one argument is loaded in the same way, with SETRANGE.
 //
+// The tools learn the store's limits for arguments and strings from DS FORMAT. The loss of a temporary string shows
+// only in its missing TTL, because SETRANGE recreates it with the expected length.
+//
 // An export to RDB uses a Buffer too, to count members and to order the rows of a stream (stream_order.go).
 package staging

@@ -9,6 +9,8 @@
 // forces this loop to converge. The largest collections are not read again: the backup takes a new DS
 // SNAPSHOT of each, and reads the last one after the loop. Function libraries are read in each round.
 //
+// Rejected: failing the backup of a reader that is slower than the writers, and so never reaches the feed's cut.
+//
 // A restore replaces a small collection in one transaction, and loads a large one with package staging.
 //
 // Rejected: servers that retain their log as of a given position. Hinted and buffered records would need a
@@ -17,6 +19,10 @@
 //
 // A restore loads a stream with DS XLOAD. Rejected: XADD and XCLAIM, which cannot recreate a pending entry
 // that was deleted.
+//
+// The tools move a Bloom filter as the chunks of BF.SCANDUMP (internal/kv/rdb/filter_chunks.go), so export --resp
+// also suits Redis. The price is a temporary file in the RDB reader. Rejected: a DS command that loads the layers in
+// RDB's order.
 //
 // # Longer tests
 //

@@ -22,4 +22,14 @@
 // Above --journal-budget of unconfirmed jobs, pops block or get BUSY.
 //
 // The package does no I/O and reads no clock. A position is a count of the bytes of a connection's output.
+//
+// # Decisions
+//
+// Only declared queues get their jobs back. Rejected: making that the default, because a returned semaphore token
+// admits a second holder; holding a job until it is done, which Sidekiq never reports.
+//
+// With --redeliver-on-close, the write must be late because RQ's earlier writes precede its own record of the job.
+//
+// The kernel probes only the clients that have a job. Rejected: probing every worker, which would end idle
+// connections after an outage that Redis survives.
 package receipt

@@ -26,6 +26,11 @@
 // follower that has applied the missing entries. The same holds for an older backup that is started more
 // often than the original was, before any member has recorded its refusal.
 //
+// The routers wait out a hiccup for --failover-after (election_timer.go), which governs every reason to replace a
+// living leader. The price is a longer outage when a host dies silently. Rejected: keeping client connections
+// through an election, which could not resolve the writes in flight; timeouts that adapt, because stalls are too
+// rare to predict.
+//
 // # Disk writes
 //
 // A commit takes one append and one response for each follower, and one sync on each disk, all in parallel.
@@ -45,6 +50,9 @@
 // A leader also hands over when both its links lose packets and the followers' link does not (links.go), or
 // when a follower reaches more servers (reachability.go). Rejected: judging links by delay, because the leader
 // is the busiest process, so that every leader would seem to be badly placed.
+//
+// A wrong guess about a follower's servers costs one handover, and is not repeated. Rejected: servers that probe all
+// routers, which earlier releases would not do.
 //
 // # Snapshots
 //

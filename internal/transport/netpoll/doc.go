@@ -23,4 +23,13 @@
 //     that alternate in serving all sockets
 //   - sched_yield before each iteration: 5 % more commands per second, but the router occasionally
 //     got no CPU for 100 ms
+//
+// # Decisions
+//
+// One goroutine serves all of a loop's sockets. Rejected: a goroutine for each connection, which makes many more
+// system calls; gnet, which does not report the end of a batch; a read by each connection in its own turn, which
+// costs more CPU time with hundreds of clients.
+//
+// In one container, the server's writes are the tasks that the loop runs (loop_task.go). Rejected: trying a write
+// without waiting, because any write to a file can block.
 package netpoll

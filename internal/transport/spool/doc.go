@@ -9,4 +9,7 @@
 //
 // The file takes at most 1 GiB or a quarter of the space that data leaves free. If data then needs that space too,
 // queues are evicted, long and idle ones first.
+//
+// Rejected: memory reserves for shorter values, which only move the size at which clients stall; unlimited buffers,
+// which end in an out-of-memory kill; a file for each client, which doubles the file descriptors.
 package spool

@@ -19,6 +19,9 @@
 //	         generation's magic number; the lengths; the LSN; the position up to which
 //	         the log was synced; a checksum of the volume's whole state
 //
+// A write never waits for a disk read, and nothing is sorted. Rejected: Pebble, which needs more CPU time for the
+// same writes.
+//
 // # Edits
 //
 // From kv.LevelEdits on, a write that changes little of a value is logged as an edit (edit.go): its head, the position

@@ -20,14 +20,14 @@ type dumpReader struct {
 	idleSteps   int         // until its next request
 }
 
-func (dr *dumpReader) appendRequest(rt *sim.Router, batch []step.Input) []step.Input {
+func (dr *dumpReader) appendRequest(rt *sim.Router, batch []step.Input, mayOpen bool) []step.Input {
 	dr.idleSteps--
 	reading := dr.router == rt && dr.incarnation == rt.Incarnation()
 	readsElsewhere := dr.router != nil && dr.router != rt && !dr.router.Down()
 	switch {
 	case dr.healing:
 		return append(batch, step.Input{Kind: step.InClientClosed, Conn: sim.DumpConn})
-	case dr.idleSteps > 0, readsElsewhere && dr.rng.IntN(20) > 0:
+	case dr.idleSteps > 0, readsElsewhere && dr.rng.IntN(20) > 0, !reading && !mayOpen:
 		return batch
 	case !reading:
 		dr.tracef("dump: open")

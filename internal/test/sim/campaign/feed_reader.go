@@ -41,6 +41,9 @@ type feedReader struct {
 	rng                   *rand.Rand
 	readOneIn, faultOneIn int // steps of a core
 
+	instant        int64 // the monotonic time of the latest step
+	stepsAtInstant int
+
 	router       *sim.Router // whose feed is open, or nil
 	incarnation  int         // of that router
 	idleSteps    int         // until its next request
@@ -70,9 +73,23 @@ func (r *run) addFeedReader() {
 	}
 }
 
+// maxRestlessSteps is the number of steps at one instant after which no dump begins and the reader has no fault. In a
+// large store, the steps of each scan would start the next one, and the world would never settle.
+const maxRestlessSteps = 50_000
+
+// countStep returns the number of steps since the time last advanced, including this one.
+func (fr *feedReader) countStep() int {
+	if now := fr.w.Now().Mono; now != fr.instant {
+		fr.instant, fr.stepsAtInstant = now, 0
+	}
+	fr.stepsAtInstant++
+	return fr.stepsAtInstant
+}
+
 // AppendRequest implements sim.FeedClient.
 func (fr *feedReader) AppendRequest(rt *sim.Router, batch []step.Input) []step.Input {
-	batch = fr.dumps.appendRequest(rt, batch)
+	mayAddWork := fr.countStep() <= maxRestlessSteps
+	batch = fr.dumps.appendRequest(rt, batch, mayAddWork)
 	if fr.idleSteps--; !fr.healing && (fr.idleSteps > 0 || fr.rng.IntN(fr.readOneIn) > 0) {
 		return batch
 	}
@@ -85,7 +102,7 @@ func (fr *feedReader) AppendRequest(rt *sim.Router, batch []step.Input) []step.I
 		fr.router, fr.incarnation, fr.lossesAtOpen = rt, rt.Incarnation(), fr.losses
 		fr.archive.Truncate(stored)
 		return append(batch, sim.FeedRequest(step.FeedOpen, fr.archive.Position(stored)))
-	case !fr.healing && fr.rng.IntN(fr.faultOneIn) < fr.readOneIn:
+	case !fr.healing && mayAddWork && fr.rng.IntN(fr.faultOneIn) < fr.readOneIn:
 		return fr.appendFault(batch)
 	case fr.awaitsFollowers:
 		return append(batch, sim.FeedRequest(step.FeedRead, nil))

@@ -89,9 +89,15 @@ func checkCounts(t *testing.T, s *Store) {
 		if g != nil && g != s.log.active {
 			tails += g.tailBytes()
 		}
+		if g != nil && g.end > g.size {
+			t.Errorf("segment %d ends at %d, beyond its %d allocated bytes", g.generation, g.end, g.size)
+		}
 		if g != nil && (g.live != live[i] || !slices.Equal(g.blocks, blocks[i])) {
 			t.Errorf("segment %d counts %d bytes, it has %d; by block %v, it has %v", g.generation, g.live, live[i], g.blocks, blocks[i])
 		}
 	}
 	require.Equal(t, s.log.tails, tails)
+	if m := &s.maintenance; m.compactor.current != nil && m.compactor.current.segment.generation >= m.checkpointer.replayFrom {
+		t.Errorf("segment %d is being compacted, but recovery would replay it", m.compactor.current.segment.generation)
+	}
 }

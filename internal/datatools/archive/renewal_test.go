@@ -170,6 +170,24 @@ func TestRenewedSessionsMatchAMap(t *testing.T) {
 	}
 }
 
+// A restore must keep an expired value of any length that the feed renews.
+func TestRenewalsOfShortestAndLongestValue(t *testing.T) {
+	s, model := newScript(t), sessions{}
+	for key, length := range map[string]int{"shortest": delta.MinValue, "longest": delta.MaxValue} {
+		model[key] = s.setRandom(0, key, length, s.next.Time+renewalSlackMillis)
+	}
+	s.point()
+	for key, r := range model {
+		model[key] = s.renew(r, 0)
+	}
+	s.next.Time += 3 * renewalSlackMillis
+	mark := s.cut(changes.Complete)
+	restored, err := open(t, s).Load(t.Context(), mark)
+	require.NoError(t, err)
+	requireSessions(t, restored, model)
+	require.NoError(t, restored.Close())
+}
+
 // The key has expired by its value's head, and a flush of it must still be worth undoing.
 func TestFlushOfRenewedKeys(t *testing.T) {
 	store, _ := readSample(t, renewalFormat)

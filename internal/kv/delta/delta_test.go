@@ -55,6 +55,20 @@ func TestLimit(t *testing.T) {
 	}
 }
 
+// A replaced field gets a delta whenever that is within the limit.
+func TestReplacementsUpToTheLimit(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 5))
+	for _, length := range []int{delta.MinValue, 3300, 7800, 20_000} {
+		base := drawValue(random, length, 256)
+		for n := 1; n+16 <= delta.Limit(length); n += 7 {
+			value := slices.Concat(base[:100], drawValue(random, n, 256), base[100+n:])
+			if d, ok := delta.Make(nil, base, value); !ok || !yields(d, base, value) {
+				t.Fatalf("%d of %d bytes replaced: a delta of %d (%v)", n, length, len(d), ok)
+			}
+		}
+	}
+}
+
 // Each delta of a history yields its value, and so does their composition from the first value.
 func TestHistories(t *testing.T) {
 	made, refused := 0, 0

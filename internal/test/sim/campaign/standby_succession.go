@@ -157,9 +157,7 @@ func (s *site) continueArchive(from *sim.Point) (to *sim.Point) {
 			return nil
 		}
 		s.world.Pass(s.p.Config.CutMillis)
-		var body []byte
-		body, isOpen = c.call(sim.FeedRequest(step.FeedRead, nil))
-		s.must(archive.Append(body, func(sim.Segment) {}))
+		isOpen = c.drainFeed(archive)
 		if slices.ContainsFunc(archive.Segments[len(from.Segments):], sim.Segment.BeginsHistory) {
 			return nil
 		}
@@ -170,6 +168,17 @@ func (s *site) continueArchive(from *sim.Point) (to *sim.Point) {
 		}
 	}
 	return nil
+}
+
+// drainFeed reads the feed until it is empty, as an archiver does, and reports whether it is still open.
+func (c *session) drainFeed(archive *sim.Archive) (isOpen bool) {
+	for {
+		body, ok := c.call(sim.FeedRequest(step.FeedRead, nil))
+		c.must(archive.Append(body, func(sim.Segment) {}))
+		if !ok || len(body) == 0 {
+			return ok
+		}
+	}
 }
 
 // pollGarbage returns "" if the site is at rest, and has deleted its garbage.

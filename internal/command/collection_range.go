@@ -5,7 +5,6 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
@@ -139,11 +138,6 @@ func (s *Range) reordered(c *tree.Collection) []tree.Item {
 	}
 	return nil
 }
-
-// snapshotFormats has, for each type, the Kind and Add with which DS SNAPSHOT reads the items of tree 0:
-// Array for lists and sets, Map for sorted sets (member, score). Each type's file adds its entry. For hashes,
-// see hash.snapshot.
-var snapshotFormats = map[kv.Type]Range{}
 
 // rankRange converts a first and a last index, which count from the end if they are negative, to the ranks
 // [from, to) of n items.

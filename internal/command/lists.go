@@ -27,8 +27,6 @@ var (
 	_ = registerOnKey(Command{Name: "lpos"}, lpos)
 )
 
-func init() { snapshotFormats[kv.TypeList] = Range{Kind: Array, Add: addElement} }
-
 func addElement(reply *Reply, it tree.Item) { reply.addBulk(it.Value) }
 
 // listEnd is the head or the tail of a list.

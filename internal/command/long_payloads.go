@@ -1,26 +1,25 @@
 package command
 
 import (
-	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/rdb"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
 
-// This file has DUMP and RESTORE for a string or a Bloom filter whose plain payload exceeds Env.MaxValue. It may have
-// Env.MaxString bytes, provided that its compressed payload is within Env.MaxValue.
+// This file has DUMP and RESTORE for a string or a value of a SparseType whose plain payload exceeds Env.MaxValue. It
+// may have Env.MaxString bytes, provided that its compressed payload is within Env.MaxValue.
 
-// measureBits returns the length of a string or of a filter's bits, and 0 for any other type.
+// measureBits returns the length of a string or of a sparse value, and 0 for any other type.
 func (r *Record) measureBits(e *Env) int64 {
-	switch {
-	case r.Type == kv.TypeBloom:
-		return int64(r.openFilter(e).Bytes())
-	case r.isString():
+	if sparse := dataTypes[r.Type].Sparse; sparse != nil {
+		return sparse.Measure(r, e)
+	}
+	if r.isString() {
 		return int64(r.StringLength(e))
 	}
 	return 0
 }
 
-// encodeLongValue returns the payload of a string or a filter.
+// encodeLongValue returns the payload of a string or a sparse value.
 func (r *Record) encodeLongValue(e *Env) ([]byte, error) {
 	e.Trees.RequireLongRun()
 	written := 0
@@ -29,8 +28,8 @@ func (r *Record) encodeLongValue(e *Env) ([]byte, error) {
 		e.chargeBytes(n)
 		e.reserveReply(written)
 	}
-	if r.Type == kv.TypeBloom {
-		return rdb.EncodeLongFilter(visitAll(r.openFilter(e).listChunks()), e.MaxValue, pace)
+	if sparse := dataTypes[r.Type].Sparse; sparse != nil {
+		return sparse.Compress(visitAll(r.ListMembers(new(rdb.Record), e)), e.MaxValue, pace)
 	}
 	s := r.openString(e)
 	return rdb.EncodeLongString(s.Len(), s.chunks(0, s.Len()), e.MaxValue, pace)

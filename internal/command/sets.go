@@ -24,8 +24,6 @@ var (
 	_ = registerOnKey(Command{Name: "sscan", MinArgsForValue: 2}, sscan)
 )
 
-func init() { snapshotFormats[kv.TypeSet] = Range{Kind: Array, Add: addMember} }
-
 // insertMember adds a member to a set, unless the set has it.
 func insertMember(c *tree.Collection, member []byte) {
 	key := hashedKey(member)

@@ -22,10 +22,6 @@ var (
 	_ = registerOnKey(Command{Name: "zscan", Differs: "also supports the option NOSCORES of Valkey 8.", MinArgsForValue: 2}, zscan)
 )
 
-func init() {
-	snapshotFormats[kv.TypeSortedSet] = Range{Kind: Map, Add: addMemberAndScore}
-}
-
 // addMemberAndScore appends an item of byMember as two bulk strings.
 func addMemberAndScore(reply *Reply, it tree.Item) {
 	var buf [32]byte

@@ -266,12 +266,3 @@ func xload(r *Record, args [][]byte, e *Env) Reply {
 	r.saveStream(s, "")
 	return Reply{Kind: OK}
 }
-
-// salvageStream returns a consistent stream with the rows that a damaged one has left.
-func salvageStream(damaged *tree.Collection, e *Env) *tree.Collection {
-	saved := stream{e.newCollection(), e}
-	for row := range (stream{damaged, e}).rows() {
-		saved.loadRow(row) // fails for a row whose group or pending entry is lost
-	}
-	return saved.Collection
-}

@@ -234,20 +234,6 @@ func (p *pieces) newItem(start int, old, b []byte, offset int) tree.Item {
 	return it
 }
 
-// snapshotString is TakeSnapshot for a paged string. Each member is the key and the value of a piece. The reply ends
-// with the string's length.
-func (r *Record) snapshotString(e *Env) Reply {
-	p := r.openString(e).pieces
-	all := Range{Kind: Map, To: p.c.Len(0), Add: func(reply *Reply, it tree.Item) {
-		reply.addBulk(it.Key)
-		reply.addBulk(it.Value)
-	}}
-	expiry := r.replyExpiry(e.ToWall(r.Expiry))
-	reply := aggregateReply(Array, bulkReply("paged-string"), intReply(int64(all.To)), expiry, intReply(int64(p.len())))
-	reply.Stream = &Stream{all, bytes.Clone(r.Value)}
-	return reply
-}
-
 // streamString returns the reply of GET for a paged string of that length, as a Stream. It first reads all pages,
 // because a damaged one in the middle of the reply could only close the connection.
 func (r *Record) streamString(length int, e *Env) Reply {

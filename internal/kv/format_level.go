@@ -60,7 +60,10 @@ func LevelOfRouterFormat(number int) FormatLevel {
 // Level returns the lowest format level at which database db can hold the record.
 func (h Head) Level(db DB) FormatLevel {
 	if db.Hidden() {
-		return max(LevelCollections, h.Type.traits().level)
+		return max(LevelCollections, h.Type.Level())
 	}
-	return h.Type.traits().level
+	return h.Type.Level()
 }
+
+// Level returns the lowest format level that has the type.
+func (t Type) Level() FormatLevel { return t.traits().level }

@@ -14,6 +14,23 @@ import (
 // This file converts between a Bloom filter and the chunks of an rdb.Record, for DUMP, RESTORE, DS SNAPSHOT and
 // the archive. The cost depends on the stored pieces, and not on the filter's size.
 
+func init() {
+	RegisterType(kv.TypeBloom, DataType{
+		ListMembers: listFilter,
+		Build:       buildFilter,
+		Snapshot:    snapshotFilter,
+		Salvage:     salvageFilter,
+		Sparse:      &SparseType{Measure: measureFilter, Compress: rdb.EncodeLongFilter},
+	})
+}
+
+func measureFilter(r *Record, e *Env) int64 { return int64(r.openFilter(e).Bytes()) }
+
+func listFilter(r *Record, value *rdb.Record, e *Env) iter.Seq[rdb.Member] {
+	value.Len = -1
+	return r.openFilter(e).listChunks()
+}
+
 // errStopped ends a visit whose iterator has been stopped.
 var errStopped = errors.New("the iteration has stopped")
 
@@ -46,9 +63,9 @@ func visitChunks(f *bloom.Filter, c *tree.Collection, from, to int, visit func(*
 // piecesPerRow is the number of pieces in a row of a snapshot.
 const piecesPerRow = 256
 
-// snapshot returns the Range of DS SNAPSHOT. A row has the cursors and the bytes of some chunks, and the first row
-// those of the header.
-func (f *filter) snapshot() Range {
+// snapshotFilter returns rows with the cursors and the bytes of some chunks. The first row has those of the header.
+func snapshotFilter(r *Record, e *Env) (all Range, name string) {
+	f := r.openFilter(e)
 	layout := f.Filter
 	rows := func(c *tree.Collection, from, to int) iter.Seq[[][]byte] {
 		return func(yield func([][]byte) bool) {
@@ -57,7 +74,7 @@ func (f *filter) snapshot() Range {
 			}
 		}
 	}
-	return Range{Kind: Array, To: 1 + (f.bits.c.Len(0)+piecesPerRow-1)/piecesPerRow, Rows: rows}
+	return Range{Kind: Array, To: 1 + (f.bits.c.Len(0)+piecesPerRow-1)/piecesPerRow, Rows: rows}, r.Type.String()
 }
 
 func readSnapshotRow(f *bloom.Filter, c *tree.Collection, rank int) (row [][]byte) {
@@ -73,11 +90,7 @@ func readSnapshotRow(f *bloom.Filter, c *tree.Collection, rank int) (row [][]byt
 	return row
 }
 
-// buildFilter is buildValue for a Bloom filter.
-func (r *Record) buildFilter(chunks rdb.Members, e *Env) (commit func(), err error) {
-	if e.Level < kv.LevelSites {
-		return nil, errLowFormat
-	}
+func buildFilter(r *Record, chunks rdb.Members, e *Env) (commit func(), err error) {
 	f := readFilter(e.newCollection(), e)
 	begin := func(layout *bloom.Filter) error {
 		e.reserveForPieces(int(layout.Bytes()))

@@ -1,0 +1,75 @@
+package command
+
+import (
+	"fmt"
+	"iter"
+
+	"github.com/distributedstorage/ds/internal/command/jsondoc"
+	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/rdb"
+	"github.com/distributedstorage/ds/internal/kv/tree"
+)
+
+func init() {
+	RegisterType(kv.TypeJSON, DataType{
+		ListMembers: listDocument,
+		Build:       buildDocument,
+		Snapshot:    snapshotDocument,
+		Salvage:     salvageDocument,
+	})
+}
+
+// listDocument returns the whole text as the only member, or nothing if the run lacks pages.
+func listDocument(r *Record, value *rdb.Record, e *Env) iter.Seq[rdb.Member] {
+	value.Len = 1
+	return func(yield func(rdb.Member) bool) {
+		d := r.newDocument(e.newJSONMeter(), e)
+		if d.load() {
+			yield(rdb.Member{Name: d.Text})
+		}
+	}
+}
+
+func buildDocument(r *Record, document rdb.Members, e *Env) (commit func(), err error) {
+	var text []byte
+	err = document(func(m *rdb.Member) (err error) {
+		text, _, err = jsondoc.Canonical(m.Name, e.newJSONMeter())
+		return err
+	})
+	if err == nil && int64(len(text)) > e.MaxValue {
+		err = rdb.ErrTooLarge
+	}
+	return func() {
+		r.Expiry = 0
+		r.putJSON(text, e)
+	}, err
+}
+
+// snapshotDocument returns the pieces. The reader joins them, so that the router needs no memory for the whole text.
+func snapshotDocument(r *Record, e *Env) (all Range, name string) {
+	addPiece := func(reply *Reply, it tree.Item) { reply.add(Reply{Kind: Bulk, Bytes: it.Value}) }
+	return Range{Kind: Array, Add: addPiece, To: e.Trees.Open(r.Value).Len(0)}, r.Type.String()
+}
+
+// salvageDocument turns the key into a list of the intact stretches of its text. A document that lacks a
+// part is not valid, and any repair would give applications data that no client wrote.
+func salvageDocument(r *Record, e *Env) (saved int, note string) {
+	damaged, parts := e.Trees.OpenDamaged(r.Value), e.newCollection()
+	var part []byte
+	for rank := range damaged.Len(0) + 1 { // the rank past the end completes the last part
+		piece, intact := damaged.At(0, rank)
+		if intact {
+			part = append(part, piece.Value...)
+			saved++
+		} else if len(part) > 0 {
+			parts.Insert(0, parts.Len(0), tree.Item{Value: part})
+			part = nil
+		}
+	}
+	if saved == 0 {
+		r.delete()
+		return 0, nothingSalvaged
+	}
+	r.putCollection(kv.TypeList, parts)
+	return saved, fmt.Sprintf("the key is now a list of the intact parts of the document's text (%d): read them with LRANGE", parts.Len(0))
+}

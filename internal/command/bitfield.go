@@ -158,7 +158,7 @@ func bitField(r *Record, a *Args, e *Env) Reply {
 		replies = append(replies, o.runOn(&s))
 	}
 	s.save()
-	reply := aggregateReply(Array, replies...)
+	reply := AggregateReply(Array, replies...)
 	reply.Hits, reply.Misses = seen.Hits, seen.Misses
 	return reply
 }
@@ -187,13 +187,13 @@ func (o *fieldOp) run(b []byte) (reply Reply, changed bool) {
 	n, fits := o.n, true
 	switch o.kind {
 	case fieldGet:
-		return intReply(old), false
+		return IntReply(old), false
 	case fieldSet:
 		n, fits = o.addWithOverflow(n, 0)
-		reply = intReply(old)
+		reply = IntReply(old)
 	case fieldAdd:
 		n, fits = o.addWithOverflow(old, n)
-		reply = intReply(n)
+		reply = IntReply(n)
 	}
 	if !fits && o.overflow == overflowFail {
 		return Reply{Kind: Nil}, false

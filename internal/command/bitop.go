@@ -47,16 +47,16 @@ func bitOp(rs []*Record, as []Args, e *Env) Reply {
 	var lookups Reply
 	longest, anyPaged := 0, false
 	for _, r := range sources {
-		lookups = r.lookedUp(lookups)
+		lookups = r.LookedUp(lookups)
 		if !r.isString() {
 			return wrongType.withLookups(lookups)
 		}
 		longest, anyPaged = max(longest, r.StringLength(e)), anyPaged || r.Type == kv.TypePagedString
 	}
 	if int64(longest) > e.MaxValue && e.exceedsFlat(longest) {
-		to.putCollection(kv.TypePagedString, combineIntoPieces(as[0].N, sources, longest, e))
+		to.PutCollection(kv.TypePagedString, combineIntoPieces(as[0].N, sources, longest, e))
 		to.Expiry = 0
-		return intReply(int64(longest)).withLookups(lookups)
+		return IntReply(int64(longest)).withLookups(lookups)
 	}
 	buffers := 0
 	if anyPaged { // the transaction has reserved memory only for the records
@@ -65,15 +65,15 @@ func bitOp(rs []*Record, as []Args, e *Env) Reply {
 	if as[0].N == bitOne { // for bitResult.repeated
 		buffers++
 	}
-	e.reserveReply(buffers * longest)
+	e.ReserveReply(buffers * longest)
 	if longest > 0 {
 		result := newBitResult(as[0].N, longest)
 		result.combine(as[0].N, openStrings(sources, e))
 		to.put(result.out, 0, e)
 	} else if to.Live {
-		to.delete()
+		to.Delete()
 	}
-	return intReply(int64(longest)).withLookups(lookups)
+	return IntReply(int64(longest)).withLookups(lookups)
 }
 
 // openStrings opens the strings of several records at once.

@@ -67,7 +67,7 @@ func setBit(r *Record, a *Args, e *Env) Reply {
 		s.WriteAt(b[:], offset)
 		s.save()
 	}
-	return intReply(old)
+	return IntReply(old)
 }
 
 func getBit(r *Record, a *Args, e *Env) Reply {

@@ -62,7 +62,7 @@ func withKey(a *Args, popped Reply) Reply {
 	if popped.Kind == Error {
 		return popped
 	}
-	return aggregateReply(Array, Reply{Kind: Bulk, Bytes: a.Value}, popped)
+	return AggregateReply(Array, Reply{Kind: Bulk, Bytes: a.Value}, popped)
 }
 
 // timeoutLast returns the parser for a command that has keys and then a timeout.

@@ -9,19 +9,19 @@ import (
 
 // The commands of Bloom filters. As in Redis, they publish no keyspace events of their own.
 var (
-	_ = registerOnKey(Command{Name: "bf.reserve", Differs: "a filter has at most 4 GiB."}, bloomReserve)
-	_ = registerOnKey(Command{Name: "bf.insert"}, bloomInsert)
-	_ = registerOnKey(Command{Name: "bf.add"}, onOneItem(bloomAdd))
-	_ = registerOnKey(Command{Name: "bf.madd"}, bloomAdd)
-	_ = registerOnKey(Command{Name: "bf.exists"}, onOneItem(bloomExists))
-	_ = registerOnKey(Command{Name: "bf.mexists"}, bloomExists)
-	_ = registerOnKey(Command{Name: "bf.card"}, bloomCard)
-	_ = registerOnKey(Command{Name: "bf.info"}, bloomInfo)
-	_ = registerOnKey(Command{Name: "bf.scandump"}, bloomScanDump)
-	_ = registerOnKey(Command{Name: "bf.loadchunk"}, bloomLoadChunk)
+	_ = RegisterOnKey(Command{Name: "bf.reserve", Differs: "a filter has at most 4 GiB."}, bloomReserve)
+	_ = RegisterOnKey(Command{Name: "bf.insert"}, bloomInsert)
+	_ = RegisterOnKey(Command{Name: "bf.add"}, onOneItem(bloomAdd))
+	_ = RegisterOnKey(Command{Name: "bf.madd"}, bloomAdd)
+	_ = RegisterOnKey(Command{Name: "bf.exists"}, onOneItem(bloomExists))
+	_ = RegisterOnKey(Command{Name: "bf.mexists"}, bloomExists)
+	_ = RegisterOnKey(Command{Name: "bf.card"}, bloomCard)
+	_ = RegisterOnKey(Command{Name: "bf.info"}, bloomInfo)
+	_ = RegisterOnKey(Command{Name: "bf.scandump"}, bloomScanDump)
+	_ = RegisterOnKey(Command{Name: "bf.loadchunk"}, bloomLoadChunk)
 )
 
-var filterNotFound = errorReply("ERR not found")
+var filterNotFound = ErrorReply("ERR not found")
 
 // onOneItem wraps a handler that replies with an array, so that it replies with the only element.
 func onOneItem(handler func(*Record, [][]byte, *Env) Reply) func(*Record, [][]byte, *Env) Reply {
@@ -32,9 +32,10 @@ func onOneItem(handler func(*Record, [][]byte, *Env) Reply) func(*Record, [][]by
 		}
 		one, _ := NextReply(all.Bytes)
 		if one.Kind == Error {
-			return errorReply(string(one.Bytes))
+			return ErrorReply(string(one.Bytes))
 		}
-		return one.withLookups(all)
+		one.Hits, one.Misses = all.Hits, all.Misses
+		return one
 	}
 }
 
@@ -45,11 +46,11 @@ func bloomReserve(r *Record, args [][]byte, e *Env) Reply {
 	f := r.openFilter(e)
 	switch {
 	case problem != "":
-		return errorReply(problem)
+		return ErrorReply(problem)
 	case f == nil:
 		return wrongType
 	case r.Live:
-		return errorReply("ERR item exists")
+		return ErrorReply("ERR item exists")
 	}
 	reply := r.addToFilter(request, e)
 	if reply.Kind == Error {
@@ -61,7 +62,7 @@ func bloomReserve(r *Record, args [][]byte, e *Env) Reply {
 func bloomInsert(r *Record, args [][]byte, e *Env) Reply {
 	request, problem := parseInsert(args, e.defaultFilterPlan())
 	if problem != "" {
-		return errorReply(problem)
+		return ErrorReply(problem)
 	}
 	return r.addToFilter(request, e)
 }
@@ -81,7 +82,7 @@ func (r *Record) addToFilter(request filterRequest, e *Env) Reply {
 	case !r.Live:
 		empty, err := bloom.New(request.plan)
 		if err != nil {
-			return errorReply("ERR could not create filter: " + err.Error())
+			return ErrorReply("ERR could not create filter: " + err.Error())
 		}
 		f.create(empty)
 	}
@@ -100,26 +101,26 @@ func addItems(f *filter, items [][]byte, e *Env) Reply {
 	for _, item := range items {
 		added, err := f.add(hashItem(item, e))
 		if errors.Is(err, bloom.ErrFull) {
-			reply.add(errorReply("ERR " + err.Error()))
+			reply.Add(ErrorReply("ERR " + err.Error()))
 			break
 		}
 		if err != nil {
-			reply.add(errorReply("ERR problem inserting into filter: " + err.Error()))
+			reply.Add(ErrorReply("ERR problem inserting into filter: " + err.Error()))
 			break
 		}
-		reply.add(booleanReply(added))
+		reply.Add(booleanReply(added))
 	}
 	return reply
 }
 
 // newItemsReply returns an empty array with the memory for n booleans.
 func newItemsReply(n int, e *Env) Reply {
-	e.reserveReply(n * replyHeaderSize)
-	return Reply{Kind: Array, Bytes: make([]byte, 0, n*replyHeaderSize)}
+	e.ReserveReply(n * ReplyHeaderSize)
+	return Reply{Kind: Array, Bytes: make([]byte, 0, n*ReplyHeaderSize)}
 }
 
 func hashItem(item []byte, e *Env) bloom.Hash {
-	e.chargeBytes(len(item))
+	e.ChargeBytes(len(item))
 	return bloom.HashItem(item)
 }
 
@@ -127,9 +128,9 @@ func hashItem(item []byte, e *Env) bloom.Hash {
 func bloomExists(r *Record, items [][]byte, e *Env) Reply {
 	f, reply := r.openFilter(e), newItemsReply(len(items), e)
 	for _, item := range items {
-		reply.add(booleanReply(f != nil && f.contains(hashItem(item, e))))
+		reply.Add(booleanReply(f != nil && f.contains(hashItem(item, e))))
 	}
-	return r.lookedUp(reply)
+	return r.LookedUp(reply)
 }
 
 func bloomCard(r *Record, _ [][]byte, e *Env) Reply {
@@ -137,7 +138,7 @@ func bloomCard(r *Record, _ [][]byte, e *Env) Reply {
 	if f == nil {
 		return wrongType
 	}
-	return r.lookedUp(intReply(int64(f.Items())))
+	return r.LookedUp(IntReply(int64(f.Items())))
 }
 
 // filterProperty is a field in the reply of BF.INFO.
@@ -148,15 +149,15 @@ type filterProperty struct {
 
 func describeFilter(f *bloom.Filter) []filterProperty {
 	const filterOverhead, layerOverhead = 32, 64 // bytes of Redis' memory
-	growth := intReply(int64(f.Growth))
+	growth := IntReply(int64(f.Growth))
 	if f.Options == bloom.NonScaling {
 		growth = Reply{Kind: Nil}
 	}
 	return []filterProperty{
-		{"capacity", "Capacity", intReply(int64(f.Capacity()))},
-		{"size", "Size", intReply(int64(f.Bytes()) + filterOverhead + layerOverhead*int64(len(f.Layers)))},
-		{"filters", "Number of filters", intReply(int64(len(f.Layers)))},
-		{"items", "Number of items inserted", intReply(int64(f.Items()))},
+		{"capacity", "Capacity", IntReply(int64(f.Capacity()))},
+		{"size", "Size", IntReply(int64(f.Bytes()) + filterOverhead + layerOverhead*int64(len(f.Layers)))},
+		{"filters", "Number of filters", IntReply(int64(len(f.Layers)))},
+		{"items", "Number of items inserted", IntReply(int64(f.Items()))},
 		{"expansion", "Expansion rate", growth},
 	}
 }
@@ -165,11 +166,11 @@ func bloomInfo(r *Record, args [][]byte, e *Env) Reply {
 	f := r.openFilter(e)
 	switch {
 	case len(args) > 1:
-		return errorReply(ArityError("bf.info"))
+		return ErrorReply(ArityError("bf.info"))
 	case f == nil:
 		return wrongType
 	case !r.Live:
-		return r.lookedUp(filterNotFound)
+		return r.LookedUp(filterNotFound)
 	}
 	properties := describeFilter(&f.Filter)
 	if len(args) == 1 {
@@ -177,14 +178,14 @@ func bloomInfo(r *Record, args [][]byte, e *Env) Reply {
 	}
 	reply := Reply{Kind: Map}
 	for _, p := range properties {
-		reply.add(Reply{Kind: Status, Text: p.name})
-		reply.add(p.value)
+		reply.Add(Reply{Kind: Status, Text: p.name})
+		reply.Add(p.value)
 	}
 	switch len(properties) {
 	case 0:
-		reply = errorReply("Invalid information value")
+		reply = ErrorReply("Invalid information value")
 	case 1:
-		reply = aggregateReply(Either, aggregateReply(Array, properties[0].value), reply)
+		reply = AggregateReply(Either, AggregateReply(Array, properties[0].value), reply)
 	}
-	return r.lookedUp(reply)
+	return r.LookedUp(reply)
 }

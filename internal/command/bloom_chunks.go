@@ -11,7 +11,7 @@ const (
 )
 
 func chunkReply(cursor uint64, chunk []byte) Reply {
-	return aggregateReply(Array, intReply(int64(cursor)), Reply{Kind: Bulk, Bytes: chunk})
+	return AggregateReply(Array, IntReply(int64(cursor)), Reply{Kind: Bulk, Bytes: chunk})
 }
 
 func bloomScanDump(r *Record, args [][]byte, e *Env) Reply {
@@ -21,18 +21,18 @@ func bloomScanDump(r *Record, args [][]byte, e *Env) Reply {
 	case f == nil:
 		return wrongType
 	case !r.Live:
-		return r.lookedUp(filterNotFound)
+		return r.LookedUp(filterNotFound)
 	case !isNumber:
-		return r.lookedUp(errorReply("Second argument must be numeric"))
+		return r.LookedUp(ErrorReply("Second argument must be numeric"))
 	case cursor == 0:
-		return r.lookedUp(chunkReply(headerCursor, f.AppendHeader(nil)))
+		return r.LookedUp(chunkReply(headerCursor, f.AppendHeader(nil)))
 	}
 	from := uint64(cursor - 1)
 	to := f.ChunkEnd(from, uint64(min(maxChunkBytes, e.MaxValue)))
 	if to == 0 {
-		return r.lookedUp(chunkReply(0, nil))
+		return r.LookedUp(chunkReply(0, nil))
 	}
-	return r.lookedUp(chunkReply(to+1, f.bits.copyRange(int(from), int(to))))
+	return r.LookedUp(chunkReply(to+1, ReadPieces(f.c, int(from), int(to), e)))
 }
 
 func bloomLoadChunk(r *Record, args [][]byte, e *Env) Reply {
@@ -40,7 +40,7 @@ func bloomLoadChunk(r *Record, args [][]byte, e *Env) Reply {
 	f, problem := r.openFilter(e), ""
 	switch {
 	case !isNumber:
-		return errorReply("ERR Second argument must be numeric")
+		return ErrorReply("ERR Second argument must be numeric")
 	case f == nil:
 		return wrongType
 	case r.Live:
@@ -51,7 +51,7 @@ func bloomLoadChunk(r *Record, args [][]byte, e *Env) Reply {
 		return filterNotFound
 	}
 	if problem != "" {
-		return errorReply(problem)
+		return ErrorReply(problem)
 	}
 	r.saveFilter(f)
 	return Reply{Kind: OK}
@@ -80,6 +80,6 @@ func (f *filter) loadBits(cursor int64, chunk []byte) (problem string) {
 	case f.ChunkEnd(from, size) != from+size:
 		return "ERR invalid chunk - Too big for current filter"
 	}
-	f.bits.writeAt(chunk, int(from))
+	WritePieces(f.c, filterPieceBytes, chunk, int(from), f.e)
 	return ""
 }

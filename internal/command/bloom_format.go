@@ -25,8 +25,10 @@ import (
 // 0.5.0 does not know.
 type filter struct {
 	bloom.Filter // without layers if the key does not exist, or if their page is missing
-	bits         *pieces
+	c            *tree.Collection
+	e            *Env
 	loads        int // tree.Reader.Loads at the latest prefetch
+	scratch      [filterKeySize + 1]byte
 }
 
 const layerTree = 1
@@ -38,6 +40,17 @@ const layerTree = 1
 // so short pieces keep its pages few. The price is 6 bytes of key and lengths for each piece.
 const filterPieceBytes = 16
 
+// filterKeySize is the length of a piece's key: its offset, big-endian.
+const filterKeySize = 4
+
+// pieceStart returns the offset of the piece for the byte at an offset.
+func pieceStart(offset int) int { return offset - offset%filterPieceBytes }
+
+// appendPieceKey appends the key of the piece for the byte at an offset.
+func appendPieceKey(b []byte, offset int) []byte {
+	return binary.BigEndian.AppendUint32(b, uint32(pieceStart(offset)))
+}
+
 // openFilter returns the record's filter, or nil if the key has another type.
 func (r *Record) openFilter(e *Env) *filter {
 	if r.Live && r.Type != kv.TypeBloom {
@@ -48,7 +61,7 @@ func (r *Record) openFilter(e *Env) *filter {
 
 // readFilter reads the settings and the layers of a collection.
 func readFilter(c *tree.Collection, e *Env) *filter {
-	f := &filter{bits: &pieces{c: c, e: e, size: filterPieceBytes, length: unknownLength}}
+	f := &filter{c: c, e: e}
 	settings, found := c.At(layerTree, 0)
 	if !found {
 		return f
@@ -70,13 +83,13 @@ func (f *filter) hasLayers() bool { return len(f.Layers) > 0 }
 // create gives an empty collection the settings and the layers of a valid filter.
 func (f *filter) create(from bloom.Filter) {
 	f.Filter = from
-	f.bits.c.Insert(layerTree, 0, tree.Item{Value: f.Settings.Append(nil)})
+	f.c.Insert(layerTree, 0, tree.Item{Value: f.Settings.Append(nil)})
 	f.storeLayers(0)
 }
 
 // storeLayers writes the items of the layers from an index on.
 func (f *filter) storeLayers(from int) {
-	c := f.bits.c
+	c := f.c
 	for i := from; i < len(f.Layers); i++ {
 		if rank := 1 + i; rank < c.Len(layerTree) {
 			offset, items := f.Layers[i].EncodeItems()
@@ -89,8 +102,8 @@ func (f *filter) storeLayers(from int) {
 
 // saveFilter writes the filter that openFilter returned, if it has changed, and keeps the expiry.
 func (r *Record) saveFilter(f *filter) {
-	if f.bits.c.Changed() {
-		r.putCollection(kv.TypeBloom, f.bits.c)
+	if f.c.Changed() {
+		r.PutCollection(kv.TypeBloom, f.c)
 	}
 }
 
@@ -114,7 +127,7 @@ func (f *filter) layerContains(l *bloom.Layer, start uint64, h bloom.Hash) bool 
 	for i := range l.Hashes {
 		offset, mask := l.Locate(h, i)
 		hasAll = f.hasBit(int(start+offset), mask) && hasAll
-		if !hasAll && !f.bits.e.Trees.Lacks() {
+		if !hasAll && !f.e.Trees.Lacks() {
 			break
 		}
 	}
@@ -124,7 +137,7 @@ func (f *filter) layerContains(l *bloom.Layer, start uint64, h bloom.Hash) bool 
 // prefetchIfCold gives a long run, which never lacks a page, the same saving of round trips. It spares the searches
 // unless the run has waited for pages since the previous call.
 func (f *filter) prefetchIfCold(l *bloom.Layer, start uint64, h bloom.Hash) {
-	loads := f.bits.e.Trees.Loads()
+	loads := f.e.Trees.Loads()
 	if loads == f.loads {
 		return
 	}
@@ -132,9 +145,9 @@ func (f *filter) prefetchIfCold(l *bloom.Layer, start uint64, h bloom.Hash) {
 	keys := make([][]byte, l.Hashes)
 	for i := range l.Hashes {
 		offset, _ := l.Locate(h, i)
-		keys[i] = binary.BigEndian.AppendUint32(nil, uint32(f.bits.alignDown(int(start+offset))))
+		keys[i] = appendPieceKey(nil, int(start+offset))
 	}
-	f.bits.c.Prefetch(0, keys)
+	f.c.Prefetch(0, keys)
 }
 
 // add sets the bits of an item, unless the filter contains it. The caller must store the changed layers.
@@ -158,9 +171,7 @@ func (f *filter) add(h bloom.Hash) (added bool, err error) {
 
 // findPiece returns the piece for the byte at an offset, which may be nil or end before that byte, and its rank.
 func (f *filter) findPiece(offset int) (rank int, piece []byte) {
-	var key [pieceKeySize]byte
-	binary.BigEndian.PutUint32(key[:], uint32(f.bits.alignDown(offset)))
-	rank, piece, _ = f.bits.c.Find(0, key[:])
+	rank, piece, _ = f.c.Find(0, appendPieceKey(f.scratch[:0], offset))
 	return rank, piece
 }
 
@@ -178,17 +189,17 @@ func (f *filter) hasBit(offset int, mask byte) bool {
 }
 
 func (f *filter) setBit(offset int, mask byte) {
-	p := f.bits
 	rank, piece := f.findPiece(offset)
 	old := byteInPiece(piece, offset)
-	if old&mask != 0 || p.e.Trees.Lacks() {
+	if old&mask != 0 || f.e.Trees.Lacks() {
 		return
 	}
-	start := p.alignDown(offset)
-	changed := p.newItem(start, nil, []byte{old | mask}, start)
+	start := pieceStart(offset)
+	item := append(appendPieceKey(f.scratch[:0], offset), old|mask)
+	changed := tree.Item{Key: item[:filterKeySize], Value: item[filterKeySize:]}
 	if piece == nil {
-		p.c.InsertPadded(0, rank, offset-start, changed)
+		f.c.InsertPadded(0, rank, offset-start, changed)
 	} else {
-		p.c.Patch(0, rank, offset-start, changed.Value)
+		f.c.Patch(0, rank, offset-start, changed.Value)
 	}
 }

@@ -95,7 +95,7 @@ func parseInsertOption(name, value []byte, plan *bloom.Plan) (problem string) {
 }
 
 func parseFilterRate(arg []byte, plan *bloom.Plan) (problem string) {
-	rate, ok := parseScore(arg)
+	rate, ok := ParseScore(arg)
 	switch {
 	case !ok:
 		return "ERR bad error rate"

@@ -13,9 +13,9 @@ import (
 
 // salvageFilter returns the number of intact pieces.
 func salvageFilter(r *Record, e *Env) (saved int, note string) {
-	damaged, kept := readFilter(e.Trees.OpenDamaged(r.Value), e), readFilter(e.newCollection(), e)
+	damaged, kept := readFilter(e.Trees.OpenDamaged(r.Value), e), readFilter(e.Trees.Open(nil), e)
 	if damaged.hasLayers() {
-		saved = countIntactPieces(damaged.bits.c)
+		saved = countIntactPieces(damaged.c)
 	}
 	if saved == 0 { // the bits mean nothing without their layers, and gigabytes of ones say no more than a few
 		kept.createSaturated()
@@ -23,7 +23,7 @@ func salvageFilter(r *Record, e *Env) (saved int, note string) {
 		return 0, "the filter's settings or all its bits were lost, so it reports every item as present: delete it, and add its items again"
 	}
 	kept.create(damaged.Filter)
-	filled := kept.copyWithOnes(damaged.bits.c)
+	filled := kept.copyWithOnes(damaged.c)
 	r.saveFilter(kept)
 	return saved, fmt.Sprintf("%d of the filter's %d bytes are filled with ones: it denies no added item, but has more false positives",
 		filled, kept.Bytes())
@@ -46,7 +46,7 @@ func (f *filter) createSaturated() {
 // copyWithOnes copies the intact pieces of a damaged filter. Where pieces are lost, it fills all space between
 // their intact neighbours with ones. It returns the number of bytes filled.
 func (f *filter) copyWithOnes(damaged *tree.Collection) (filled int) {
-	c, from, followsLoss := f.bits.c, 0, false
+	c, from, followsLoss := f.c, 0, false
 	for rank := range damaged.Len(0) {
 		piece, intact := damaged.At(0, rank)
 		if !intact {
@@ -54,10 +54,10 @@ func (f *filter) copyWithOnes(damaged *tree.Collection) (filled int) {
 			continue
 		}
 		if followsLoss {
-			filled += f.appendOnes(from, pieceOffset(piece))
+			filled += f.appendOnes(from, PieceOffset(piece))
 		}
 		c.Insert(0, c.Len(0), piece)
-		from, followsLoss = pieceOffset(piece)+filterPieceBytes, false
+		from, followsLoss = PieceOffset(piece)+filterPieceBytes, false
 	}
 	if followsLoss {
 		filled += f.appendOnes(from, int(f.Bytes()))
@@ -69,7 +69,7 @@ func (f *filter) copyWithOnes(damaged *tree.Collection) (filled int) {
 func (f *filter) appendOnes(from, to int) int {
 	ones := bytes.Repeat([]byte{0xff}, filterPieceBytes)
 	for offset := from; offset < to; offset += len(ones) {
-		f.bits.appendAt(ones[:min(len(ones), to-offset)], offset)
+		f.c.Insert(0, f.c.Len(0), tree.Item{Key: appendPieceKey(nil, offset), Value: ones[:min(len(ones), to-offset)]})
 	}
 	return to - from
 }

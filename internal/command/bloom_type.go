@@ -40,7 +40,7 @@ func (f *filter) listChunks() iter.Seq[rdb.Member] {
 		if !f.hasLayers() || !yield(*rdb.HeaderChunk(&f.Filter)) {
 			return
 		}
-		_ = visitChunks(&f.Filter, f.bits.c, 0, f.bits.c.Len(0), func(m *rdb.Member) error {
+		_ = visitChunks(&f.Filter, f.c, 0, f.c.Len(0), func(m *rdb.Member) error {
 			if !yield(*m) {
 				return errStopped
 			}
@@ -53,7 +53,7 @@ func (f *filter) listChunks() iter.Seq[rdb.Member] {
 func visitChunks(f *bloom.Filter, c *tree.Collection, from, to int, visit func(*rdb.Member) error) error {
 	chunks := rdb.NewChunker(f, rdb.SparseChunks, visit)
 	for it := range c.Items(0, from, to) {
-		if err := chunks.Add(uint64(pieceOffset(it)), it.Value); err != nil {
+		if err := chunks.Add(uint64(PieceOffset(it)), it.Value); err != nil {
 			return err
 		}
 	}
@@ -74,7 +74,7 @@ func snapshotFilter(r *Record, e *Env) (all Range, name string) {
 			}
 		}
 	}
-	return Range{Kind: Array, To: 1 + (f.bits.c.Len(0)+piecesPerRow-1)/piecesPerRow, Rows: rows}, r.Type.String()
+	return Range{Kind: Array, To: 1 + (f.c.Len(0)+piecesPerRow-1)/piecesPerRow, Rows: rows}, r.Type.String()
 }
 
 func readSnapshotRow(f *bloom.Filter, c *tree.Collection, rank int) (row [][]byte) {
@@ -91,14 +91,14 @@ func readSnapshotRow(f *bloom.Filter, c *tree.Collection, rank int) (row [][]byt
 }
 
 func buildFilter(r *Record, chunks rdb.Members, e *Env) (commit func(), err error) {
-	f := readFilter(e.newCollection(), e)
+	f := readFilter(e.Trees.Open(nil), e)
 	begin := func(layout *bloom.Filter) error {
-		e.reserveForPieces(int(layout.Bytes()))
+		e.ReserveForPieces(int(layout.Bytes()))
 		f.create(*layout)
 		return nil
 	}
 	err = rdb.VisitFilter(chunks, begin, func(offset uint64, bits []byte) error {
-		f.bits.writeAt(bits, int(offset))
+		WritePieces(f.c, filterPieceBytes, bits, int(offset), e)
 		return nil
 	})
 	return func() {

@@ -14,11 +14,11 @@ import (
 // (see tree.Reader). So it must not panic or loop forever if items appear absent, and must have no effects
 // other than on its records. It needs no slicing, but must use bounded memory.
 
-var wrongType = errorReply(ErrWrongType)
+var wrongType = ErrorReply(ErrWrongType)
 
-// registerOnKey registers a command on one collection. The handler gets the arguments after the key. If c
-// has a Parse function, that must call packArgs.
-func registerOnKey(c Command, handler func(r *Record, args [][]byte, e *Env) Reply) *Command {
+// RegisterOnKey registers a command on one collection. The handler gets the arguments after the key. If c
+// has a Parse function, that must call PackArgs.
+func RegisterOnKey(c Command, handler func(r *Record, args [][]byte, e *Env) Reply) *Command {
 	c.Run = func(r *Record, a *Args, e *Env) Reply {
 		r.beginEvents(a)
 		return handler(r, e.beginCollectionCommand(a)[1:], e)
@@ -26,9 +26,9 @@ func registerOnKey(c Command, handler func(r *Record, args [][]byte, e *Env) Rep
 	return registerCollectionCommand(c)
 }
 
-// registerOnKeys registers a command on several collections. The handler gets all arguments after the
+// RegisterOnKeys registers a command on several collections. The handler gets all arguments after the
 // command's name. A key that is named twice has the same Record.
-func registerOnKeys(c Command, handler func(rs []*Record, args [][]byte, e *Env) Reply) *Command {
+func RegisterOnKeys(c Command, handler func(rs []*Record, args [][]byte, e *Env) Reply) *Command {
 	c.RunAll = func(rs []*Record, as []Args, e *Env) Reply {
 		for _, r := range rs {
 			r.beginEvents(&as[0])
@@ -41,13 +41,13 @@ func registerOnKeys(c Command, handler func(rs []*Record, args [][]byte, e *Env)
 func registerCollectionCommand(c Command) *Command {
 	c.Needs, c.PacksArguments = Value, true
 	if c.Parse == nil {
-		c.Parse = packArgs
+		c.Parse = PackArgs
 	}
 	return register(c)
 }
 
-// packArgs encodes the number of arguments and the arguments in Args.Value.
-func packArgs(_ *Command, argv [][]byte, a *Args) string {
+// PackArgs encodes the number of arguments and the arguments in Args.Value.
+func PackArgs(_ *Command, argv [][]byte, a *Args) string {
 	size := 4
 	for _, arg := range argv[1:] {
 		size += 4 + len(arg)
@@ -63,13 +63,13 @@ func packArgs(_ *Command, argv [][]byte, a *Args) string {
 // caller can then free the original. It requires PacksArguments.
 func (c *Command) MoveArguments(argv [][]byte, a *Args) {
 	if a.Value == nil {
-		packArgs(c, argv, a)
+		PackArgs(c, argv, a)
 	}
 	argv[0] = bytes.Clone(argv[0])
 	unpackArgs(argv[1:], a.Value)
 }
 
-// beginCollectionCommand closes the collections of the previous command, and decodes the result of packArgs.
+// beginCollectionCommand closes the collections of the previous command, and decodes the result of PackArgs.
 // The slice is valid until the next command.
 func (e *Env) beginCollectionCommand(a *Args) [][]byte {
 	e.Trees.CloseAll()
@@ -81,7 +81,7 @@ func (e *Env) beginCollectionCommand(a *Args) [][]byte {
 	return e.args
 }
 
-// unpackArgs is the inverse of packArgs. It reuses the memory of args.
+// unpackArgs is the inverse of PackArgs. It reuses the memory of args.
 func unpackArgs(args [][]byte, packed []byte) [][]byte {
 	if n := int(binary.LittleEndian.Uint32(packed)); cap(args) < n {
 		args = make([][]byte, 0, max(n, 8))
@@ -129,11 +129,11 @@ func (r *Record) save(c *tree.Collection, event string) {
 	if !c.Changed() {
 		return
 	}
-	if r.addEvent(event); c.Len(0) == 0 {
-		r.delete()
+	if r.AddEvent(event); c.Len(0) == 0 {
+		r.Delete()
 		return
 	}
-	r.putCollection(r.opened, c)
+	r.PutCollection(r.opened, c)
 }
 
 // replace overwrites a value of any type, and its expiry, with a new collection. If that is empty, it deletes
@@ -141,16 +141,25 @@ func (r *Record) save(c *tree.Collection, event string) {
 func (r *Record) replace(t kv.Type, c *tree.Collection, event string) {
 	if c.Len(0) == 0 {
 		if r.Live {
-			r.delete()
+			r.Delete()
 		}
 		return
 	}
-	r.addEvent(event)
+	r.AddEvent(event)
 	r.Expiry = 0
-	r.putCollection(t, c)
+	r.PutCollection(t, c)
 }
 
-func (r *Record) putCollection(t kv.Type, c *tree.Collection) {
+// PutFlat writes a collection that tree.NewFlat has begun, without copying it, and keeps the expiry.
+func (r *Record) PutFlat(t kv.Type, record []byte, e *Env) {
+	r.put(record, r.Expiry, e)
+	if r.Live {
+		r.Type = t
+	}
+}
+
+// PutCollection writes a collection, even an empty or unchanged one, and keeps the expiry.
+func (r *Record) PutCollection(t kv.Type, c *tree.Collection) {
 	value := c.Encode(r.Buf)
 	if r.ownsValue = !c.Paged(); r.ownsValue {
 		r.Buf = value
@@ -179,9 +188,9 @@ func (r *Record) FitLog(e *Env) {
 func (r *Record) copyCollectionTo(to *Record, e *Env) {
 	e.Trees.CloseAll()
 	if r.Type == kv.TypePagedString { // a flat one has its memory reserved too
-		e.reserveForPieces(int(tree.Bytes(r.Value)))
+		e.ReserveForPieces(int(tree.Bytes(r.Value)))
 	}
-	to.putCollection(r.Type, copyCollection(e.Trees.Open(r.Value), e))
+	to.PutCollection(r.Type, copyCollection(e.Trees.Open(r.Value), e))
 	to.Expiry, to.fieldTimes, to.ReadAt = r.Expiry, r.fieldTimes, r.fieldClock(e)
 }
 
@@ -196,8 +205,8 @@ func copyCollection(from *tree.Collection, e *Env) *tree.Collection {
 	return copied
 }
 
-// lookedUp counts a reply as a keyspace hit or miss.
-func (r *Record) lookedUp(reply Reply) Reply {
+// LookedUp counts a reply as a keyspace hit or miss.
+func (r *Record) LookedUp(reply Reply) Reply {
 	if r.Live {
 		reply.Hits++
 	} else {
@@ -209,8 +218,8 @@ func (r *Record) lookedUp(reply Reply) Reply {
 // beginEvents discards the keyspace events of the previous command.
 func (r *Record) beginEvents(a *Args) { r.events, r.notifies = nil, a.Flags&Notify != 0 }
 
-// addEvent names a keyspace notification of the running collection command. "new" and "del" are implied.
-func (r *Record) addEvent(event string) {
+// AddEvent names a keyspace notification of the running collection command. "new" and "del" are implied.
+func (r *Record) AddEvent(event string) {
 	if r.notifies && event != "" {
 		r.events = append(r.events, event)
 	}

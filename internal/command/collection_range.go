@@ -69,13 +69,13 @@ func (r *Record) replyRange(c *tree.Collection, span Range, e *Env) Reply {
 	span.To = max(min(span.To, c.Len(span.Tree)), span.From)
 	n := span.To - span.From
 	if e.MayStream && c.Paged() && c.EstimateBytes(span.Tree, n) > int64(e.Trees.Cache.StreamBytes) {
-		return r.lookedUp(Reply{Kind: span.Kind, N: int64(n), Stream: &Stream{span, bytes.Clone(r.Value)}})
+		return r.LookedUp(Reply{Kind: span.Kind, N: int64(n), Stream: &Stream{span, bytes.Clone(r.Value)}})
 	}
 	reply := span.Read(c, 0, n, e.tooLong)
 	if e.tooLong(len(reply.Bytes)) {
-		return errorReply(ErrReplyTooLarge)
+		return ErrorReply(ErrReplyTooLarge)
 	}
-	return r.lookedUp(reply)
+	return r.LookedUp(reply)
 }
 
 // Read returns the elements for up to count items of the range, after skipping some. It stops early once the
@@ -115,7 +115,7 @@ func readRows(rows iter.Seq[[][]byte], full func(bytes int) bool) Reply {
 		for _, w := range words {
 			row.addBulk(w)
 		}
-		if reply.add(row); full(len(reply.Bytes)) {
+		if reply.Add(row); full(len(reply.Bytes)) {
 			break
 		}
 	}

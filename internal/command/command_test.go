@@ -44,7 +44,7 @@ func execute(t *testing.T, r *Record, argv [][]byte) Reply {
 		var a Args
 		if c.Parse != nil {
 			if text := c.Parse(c, argv, &a); text != "" {
-				return errorReply(text)
+				return ErrorReply(text)
 			}
 		}
 		return c.Run(r, &a, &Env{Now: 1_000_000, WallOffset: 500, MaxValue: 100})

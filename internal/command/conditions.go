@@ -107,20 +107,20 @@ func delexArgs(c *Command, argv [][]byte, a *Args) string {
 
 func delIf(r *Record, a *Args, e *Env) Reply {
 	if r.Live && a.DeferredError != "" {
-		return errorReply(a.DeferredError)
+		return ErrorReply(a.DeferredError)
 	}
 	switch ok, text := r.meetsCondition(a.Flags, a.Value, e); {
 	case text != "":
-		return errorReply(text)
+		return ErrorReply(text)
 	case !ok:
-		return intReply(0)
+		return IntReply(0)
 	}
 	return del(r, a, e)
 }
 
 func digestOf(r *Record, _ *Args, e *Env) Reply {
 	if !r.Live {
-		return r.replyValue()
+		return r.ReplyValue()
 	}
 	return Reply{Kind: Bulk, Hits: 1, Bytes: r.digest(e)}
 }

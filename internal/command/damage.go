@@ -28,9 +28,9 @@ func onAnyCollection(handler func(r *Record, e *Env) (n int, note string)) func(
 		e.Trees.CloseAll()
 		members := tree.Len(r.Value)
 		n, note := handler(r, e)
-		reply := aggregateReply(Array, intReply(int64(members)), intReply(int64(n)))
+		reply := AggregateReply(Array, IntReply(int64(members)), IntReply(int64(n)))
 		if note != "" {
-			reply.add(bulkReply(note))
+			reply.Add(BulkReply(note))
 		}
 		return reply
 	}
@@ -45,6 +45,3 @@ func salvage(r *Record, e *Env) (saved int, note string) {
 	}
 	return dataTypes[r.Type].Salvage(r, e)
 }
-
-// nothingSalvaged is the note of a DataType.Salvage that has deleted the key.
-const nothingSalvaged = "nothing was left, so the key is deleted"

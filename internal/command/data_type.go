@@ -75,7 +75,7 @@ func (r *Record) commitBuilt(t kv.Type, c *tree.Collection, err error) (commit f
 	}
 	return func() {
 		r.Expiry = 0
-		r.putCollection(t, c)
+		r.PutCollection(t, c)
 	}, err
 }
 
@@ -88,9 +88,9 @@ func salvageItems(r *Record, e *Env) (saved int, note string) {
 // members.
 func (r *Record) putSalvaged(c *tree.Collection) int {
 	if c.Len(0) == 0 {
-		r.delete()
+		r.Delete()
 	} else {
-		r.putCollection(r.Type, c)
+		r.PutCollection(r.Type, c)
 	}
 	return c.Len(0)
 }

@@ -16,17 +16,17 @@ import (
 // The commands on single members of a geospatial index, which is a sorted set. See package geo for its
 // scores.
 var (
-	_ = registerOnKey(Command{Name: "geoadd"}, geoadd)
-	_ = registerOnKey(Command{Name: "geopos"}, reading(kv.TypeSortedSet, describePoints(coordinatesReply, NilArray)))
-	_ = registerOnKey(Command{Name: "geohash"}, reading(kv.TypeSortedSet, describePoints(geohashReply, Nil)))
-	_ = registerOnKey(Command{Name: "geodist"}, geodist)
+	_ = RegisterOnKey(Command{Name: "geoadd"}, geoadd)
+	_ = RegisterOnKey(Command{Name: "geopos"}, reading(kv.TypeSortedSet, describePoints(coordinatesReply, NilArray)))
+	_ = RegisterOnKey(Command{Name: "geohash"}, reading(kv.TypeSortedSet, describePoints(geohashReply, Nil)))
+	_ = RegisterOnKey(Command{Name: "geodist"}, geodist)
 )
 
 // parsePoint parses a longitude and a latitude. text is an error reply, or "".
 func parsePoint(args [][]byte) (p geo.Point, text string) {
 	var isLongitude, isLatitude bool
-	p.Longitude, isLongitude = parseScore(args[0])
-	p.Latitude, isLatitude = parseScore(args[1])
+	p.Longitude, isLongitude = ParseScore(args[0])
+	p.Latitude, isLatitude = ParseScore(args[1])
 	switch {
 	case !isLongitude || !isLatitude:
 		return p, ErrNotFloat
@@ -67,13 +67,13 @@ func geoadd(r *Record, args [][]byte, e *Env) Reply {
 		args = args[1:]
 	}
 	if len(args)%3 != 0 || o.nx && o.xx {
-		return errorReply(ErrSyntax)
+		return ErrorReply(ErrSyntax)
 	}
 	pairs := make([][]byte, 0, len(args)/3*2)
 	for triple := range slices.Chunk(args, 3) {
 		p, text := parsePoint(triple)
 		if text != "" {
-			return errorReply(text)
+			return ErrorReply(text)
 		}
 		e.Trees.Charge(8)
 		pairs = append(pairs, appendScore(nil, p.Score()), triple[2])
@@ -99,8 +99,8 @@ func describePoints(describe func(geo.Point) Reply, absent Kind) func(*tree.Coll
 				element = describe(p)
 			}
 			e.Trees.Charge(formatWork)
-			if reply.add(element); e.tooLong(len(reply.Bytes)) {
-				return errorReply(ErrReplyTooLarge)
+			if reply.Add(element); e.tooLong(len(reply.Bytes)) {
+				return ErrorReply(ErrReplyTooLarge)
 			}
 		}
 		return reply
@@ -118,7 +118,7 @@ func coordinatesReply(p geo.Point) Reply {
 	for _, degrees := range [...]float64{p.Longitude, p.Latitude} {
 		var buf [32]byte
 		text := bytes.TrimRight(strconv.AppendFloat(buf[:0], degrees, 'f', 17, 64), "0")
-		reply.add(Reply{Kind: Double, Bytes: bytes.TrimSuffix(text, []byte("."))})
+		reply.Add(Reply{Kind: Double, Bytes: bytes.TrimSuffix(text, []byte("."))})
 	}
 	return reply
 }
@@ -135,7 +135,7 @@ func geodist(r *Record, args [][]byte, e *Env) Reply {
 		unit, text = parseUnit(args[2])
 	}
 	if text != "" {
-		return errorReply(text)
+		return ErrorReply(text)
 	}
 	return r.readSortedSet(e, func(c *tree.Collection) Reply {
 		from, hasFrom := findPoint(c, args[0])

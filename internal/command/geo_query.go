@@ -140,7 +140,7 @@ func (q *geoQuery) findCenter(c *tree.Collection, member []byte) string {
 
 // parseRadius parses a radius and a unit.
 func (q *geoQuery) parseRadius(args [][]byte) (text string) {
-	radius, ok := parseScore(args[0])
+	radius, ok := ParseScore(args[0])
 	switch {
 	case !ok:
 		return "ERR need numeric radius"
@@ -154,8 +154,8 @@ func (q *geoQuery) parseRadius(args [][]byte) (text string) {
 
 // parseBox parses a width, a height and a unit.
 func (q *geoQuery) parseBox(args [][]byte) (text string) {
-	width, isWidth := parseScore(args[0])
-	height, isHeight := parseScore(args[1])
+	width, isWidth := ParseScore(args[0])
+	height, isHeight := ParseScore(args[1])
 	switch {
 	case !isWidth:
 		return "ERR need numeric width"

@@ -12,12 +12,12 @@ import (
 
 // The commands that search a geospatial index. They read only the ranges of scores that cover the area.
 var (
-	_ = registerOnKey(Command{Name: "geosearch", MinArgsForValue: 2}, geosearch(byOptions))
-	_ = registerOnKey(Command{Name: "georadius_ro", MinArgsForValue: 2}, geosearch(aroundPoint))
-	_ = registerOnKey(Command{Name: "georadiusbymember_ro", MinArgsForValue: 2}, geosearch(aroundMember))
-	_ = registerOnKeys(Command{Name: "georadius", Differs: storedDistanceNote, MinArgsForValue: 2}, georadius(aroundPoint))
-	_ = registerOnKeys(Command{Name: "georadiusbymember", Differs: storedDistanceNote, MinArgsForValue: 2}, georadius(aroundMember))
-	_ = registerOnKeys(Command{Name: "geosearchstore", Differs: storedDistanceNote}, geosearchstore)
+	_ = RegisterOnKey(Command{Name: "geosearch", MinArgsForValue: 2}, geosearch(byOptions))
+	_ = RegisterOnKey(Command{Name: "georadius_ro", MinArgsForValue: 2}, geosearch(aroundPoint))
+	_ = RegisterOnKey(Command{Name: "georadiusbymember_ro", MinArgsForValue: 2}, geosearch(aroundMember))
+	_ = RegisterOnKeys(Command{Name: "georadius", Differs: storedDistanceNote, MinArgsForValue: 2}, georadius(aroundPoint))
+	_ = RegisterOnKeys(Command{Name: "georadiusbymember", Differs: storedDistanceNote, MinArgsForValue: 2}, georadius(aroundMember))
+	_ = RegisterOnKeys(Command{Name: "geosearchstore", Differs: storedDistanceNote}, geosearchstore)
 )
 
 const storedDistanceNote = "the scores of STOREDIST can differ in their last digits."
@@ -43,27 +43,27 @@ func geosearchstore(rs []*Record, args [][]byte, e *Env) Reply {
 
 // run parses the arguments and searches the index. It writes destination only if they ask for that.
 func (q *geoQuery) run(index, destination *Record, args [][]byte, e *Env) Reply {
-	lookups := index.lookedUp(Reply{})
+	lookups := index.LookedUp(Reply{})
 	c := index.open(kv.TypeSortedSet, e)
 	if c == nil {
 		return wrongType.withLookups(lookups)
 	}
 	if text := q.parse(args, c); text != "" {
-		return errorReply(text).withLookups(lookups)
+		return ErrorReply(text).withLookups(lookups)
 	}
 	if q.stores {
 		return q.store(c, destination, e).withLookups(lookups)
 	}
 	reply := Reply{Kind: Array}
 	text := q.visitResults(c, e, func(match *sortItem) bool {
-		reply.add(q.describe(match, e))
+		reply.Add(q.describe(match, e))
 		return !e.tooLong(len(reply.Bytes))
 	})
 	if e.tooLong(len(reply.Bytes)) {
 		text = ErrReplyTooLarge
 	}
 	if text != "" {
-		reply = errorReply(text)
+		reply = ErrorReply(text)
 	}
 	return reply.withLookups(lookups)
 }
@@ -112,15 +112,15 @@ func (q *geoQuery) describe(match *sortItem, e *Env) Reply {
 		return member
 	}
 	e.Trees.Charge(formatWork)
-	reply := aggregateReply(Array, member)
+	reply := AggregateReply(Array, member)
 	if q.withDist {
-		reply.add(distanceReply(match.weight / q.unit))
+		reply.Add(distanceReply(match.weight / q.unit))
 	}
 	if q.withHash {
-		reply.add(intReply(int64(score)))
+		reply.Add(IntReply(int64(score)))
 	}
 	if q.withCoord {
-		reply.add(coordinatesReply(geo.Decode(score)))
+		reply.Add(coordinatesReply(geo.Decode(score)))
 	}
 	return reply
 }
@@ -137,7 +137,7 @@ func (q *geoQuery) store(c *tree.Collection, destination *Record, e *Env) Reply 
 		return true
 	})
 	if text != "" {
-		return errorReply(text)
+		return ErrorReply(text)
 	}
 	mirror(result, byScore, 0, result.Len(byScore), e, insertItem)
 	event := "georadiusstore"
@@ -145,5 +145,5 @@ func (q *geoQuery) store(c *tree.Collection, destination *Record, e *Env) Reply 
 		event = "geosearchstore"
 	}
 	destination.replace(kv.TypeSortedSet, result, event)
-	return intReply(int64(result.Len(byScore)))
+	return IntReply(int64(result.Len(byScore)))
 }

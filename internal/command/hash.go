@@ -241,7 +241,7 @@ func (h *hash) purge(limit int) {
 
 func (h *hash) notePurge(fields int) {
 	if h.purged == 0 {
-		h.r.addEvent("hexpired")
+		h.r.AddEvent("hexpired")
 	}
 	h.purged += fields
 }
@@ -254,8 +254,8 @@ func (h *hash) save(event string) {
 	times := h.times()
 	if h.r.Purged += int64(h.purged); h.hides(&field{expiry: times.Last}) {
 		h.r.Purged += int64(h.c.Len(0))
-		h.r.addEvent(event)
-		h.r.delete()
+		h.r.AddEvent(event)
+		h.r.Delete()
 		return
 	}
 	if h.r.save(h.c, event); h.r.Live {

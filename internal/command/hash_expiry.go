@@ -10,18 +10,18 @@ import (
 
 // The commands for the expiry of hash fields, of Redis 7.4 and 8.0.
 var (
-	_ = registerOnKey(Command{Name: "hexpire"}, hexpire("hexpire", inSecondsFromNow))
-	_ = registerOnKey(Command{Name: "hpexpire"}, hexpire("hpexpire", inMillisFromNow))
-	_ = registerOnKey(Command{Name: "hexpireat"}, hexpire("hexpireat", atUnixSeconds))
-	_ = registerOnKey(Command{Name: "hpexpireat"}, hexpire("hpexpireat", atUnixMillis))
-	_ = registerOnKey(Command{Name: "httl"}, httl(inSecondsFromNow))
-	_ = registerOnKey(Command{Name: "hpttl"}, httl(inMillisFromNow))
-	_ = registerOnKey(Command{Name: "hexpiretime"}, httl(atUnixSeconds))
-	_ = registerOnKey(Command{Name: "hpexpiretime"}, httl(atUnixMillis))
-	_ = registerOnKey(Command{Name: "hpersist"}, writingHash(hpersist))
-	_ = registerOnKey(Command{Name: "hgetdel", MinArgsForValue: 2}, writingHash(hgetDel))
-	_ = registerOnKey(Command{Name: "hgetex", MinArgsForValue: 2}, writingHash(hgetEX))
-	_ = registerOnKey(Command{Name: "hsetex"}, limited(hsetEX))
+	_ = RegisterOnKey(Command{Name: "hexpire"}, hexpire("hexpire", inSecondsFromNow))
+	_ = RegisterOnKey(Command{Name: "hpexpire"}, hexpire("hpexpire", inMillisFromNow))
+	_ = RegisterOnKey(Command{Name: "hexpireat"}, hexpire("hexpireat", atUnixSeconds))
+	_ = RegisterOnKey(Command{Name: "hpexpireat"}, hexpire("hpexpireat", atUnixMillis))
+	_ = RegisterOnKey(Command{Name: "httl"}, httl(inSecondsFromNow))
+	_ = RegisterOnKey(Command{Name: "hpttl"}, httl(inMillisFromNow))
+	_ = RegisterOnKey(Command{Name: "hexpiretime"}, httl(atUnixSeconds))
+	_ = RegisterOnKey(Command{Name: "hpexpiretime"}, httl(atUnixMillis))
+	_ = RegisterOnKey(Command{Name: "hpersist"}, writingHash(hpersist))
+	_ = RegisterOnKey(Command{Name: "hgetdel", MinArgsForValue: 2}, writingHash(hgetDel))
+	_ = RegisterOnKey(Command{Name: "hgetex", MinArgsForValue: 2}, writingHash(hgetEX))
+	_ = RegisterOnKey(Command{Name: "hsetex"}, limited(hsetEX))
 )
 
 // The replies for one field.
@@ -129,7 +129,7 @@ func (h *hash) replyPerField(names [][]byte, visit func(rank int, key []byte, f 
 	}
 	reply := Reply{Kind: Array}
 	for _, n := range results {
-		reply.add(intReply(n))
+		reply.Add(IntReply(n))
 	}
 	return reply
 }
@@ -152,7 +152,7 @@ func hexpire(name string, unit timeUnit) keyHandler {
 	return writingHash(func(h hash, args [][]byte) Reply {
 		at, text := unit.parse(args[0], name, h.now, h.e)
 		if text != "" {
-			return errorReply(text)
+			return ErrorReply(text)
 		}
 		args = moveFieldsLast(args[1:], 1, hexpireWords)
 		var condition Flag
@@ -161,7 +161,7 @@ func hexpire(name string, unit timeUnit) keyHandler {
 		}
 		names, text := parseFields(args, "ERR Parameter `numFields` should be greater than 0")
 		if text != "" {
-			return errorReply(text)
+			return ErrorReply(text)
 		}
 		reply := h.replyPerField(names, func(rank int, key []byte, f field) int64 {
 			switch {
@@ -181,7 +181,7 @@ func httl(unit timeUnit) keyHandler {
 	return readingHash(func(h hash, args [][]byte) Reply {
 		names, text := parseFields(args, errFieldCount)
 		if text != "" {
-			return errorReply(text)
+			return ErrorReply(text)
 		}
 		return h.replyPerField(names, func(_ int, _ []byte, f field) int64 {
 			millis := f.expiry - h.now
@@ -198,7 +198,7 @@ func httl(unit timeUnit) keyHandler {
 func hpersist(h hash, args [][]byte) Reply {
 	names, text := parseFields(args, errFieldCount)
 	if text != "" {
-		return errorReply(text)
+		return ErrorReply(text)
 	}
 	reply := h.replyPerField(names, func(rank int, key []byte, f field) int64 {
 		if f.expiry == 0 {
@@ -224,7 +224,7 @@ func hgetEX(h hash, args [][]byte) Reply {
 	}
 	at, text := unit.parse(args[1], "hgetex", h.now, h.e)
 	if text != "" {
-		return errorReply(text)
+		return ErrorReply(text)
 	}
 	return h.getAndExpire(args[2:], at)
 }
@@ -233,18 +233,18 @@ func hgetEX(h hash, args [][]byte) Reply {
 func (h *hash) getAndExpire(args [][]byte, at int64) Reply {
 	names, text := parseFields(args, errFieldCount)
 	if text != "" {
-		return errorReply(text)
+		return ErrorReply(text)
 	}
 	reply := Reply{Kind: Array}
 	for _, name := range names {
 		key := hashedKey(name)
 		rank, f, found := h.find(key)
 		if !found {
-			reply.add(Reply{Kind: Nil})
+			reply.Add(Reply{Kind: Nil})
 			continue
 		}
 		if reply.addBulk(f.value); h.e.tooLong(len(reply.Bytes)) {
-			return errorReply(ErrReplyTooLarge)
+			return ErrorReply(ErrReplyTooLarge)
 		}
 		if at != keepExpiry && (at != 0 || f.expiry != 0) {
 			h.setExpiry(rank, key, f, at)
@@ -304,7 +304,7 @@ func (o *hsetexOptions) parse(args [][]byte, now int64, e *Env) (text string) {
 func hsetEX(r *Record, args [][]byte, e *Env) Reply {
 	var o hsetexOptions
 	if text := o.parse(args, r.fieldClock(e), e); text != "" {
-		return errorReply(text)
+		return ErrorReply(text)
 	}
 	h, ok := r.openHash(e)
 	if !ok {
@@ -313,7 +313,7 @@ func hsetEX(r *Record, args [][]byte, e *Env) Reply {
 	for i := 0; o.condition != 0 && i < len(o.pairs); i += 2 {
 		// A run that lacks pages goes on, so that it requests all of them at once.
 		if _, found := h.get(o.pairs[i]); found != (o.condition == XX) && !e.Trees.Lacks() {
-			return intReply(0)
+			return IntReply(0)
 		}
 	}
 	switch {
@@ -322,15 +322,15 @@ func hsetEX(r *Record, args [][]byte, e *Env) Reply {
 		h.save("hset")
 	case o.expiry <= h.now:
 		h.removeAll(o.pairs, 2)
-		r.addEvent("hset")
+		r.AddEvent("hset")
 		h.save("hdel")
 	default:
 		h.purge(min(len(o.pairs), purgeBatch)) // as in saveExpiry
 		h.put(o.pairs, o.expiry)
-		r.addEvent("hset")
+		r.AddEvent("hset")
 		h.save("hexpire")
 	}
-	return intReply(1)
+	return IntReply(1)
 }
 
 // purgeBatch is the number of expired fields that one command removes at most. Their pages fit the budget of

@@ -13,21 +13,21 @@ func hrandField(r *Record, args [][]byte, e *Env) Reply {
 	}
 	count, withValues, text := parseRandomArgs(args, "withvalues")
 	if text != "" {
-		return errorReply(text)
+		return ErrorReply(text)
 	}
 	h, ok := r.openHash(e)
 	if !ok {
-		return r.lookedUp(wrongType)
+		return r.LookedUp(wrongType)
 	}
 	if repeatsTooOften(h.c, count) {
-		return r.lookedUp(errorReply(ErrReplyTooLarge))
+		return r.LookedUp(ErrorReply(ErrReplyTooLarge))
 	}
 	all := h.all(Array, addMember)
 	if withValues {
 		all.Kind, all.Add = Pairs, addFieldAndValue
 	}
 	if count < int64(all.To) {
-		return r.lookedUp(e.replyItems(all.Kind, h.randomItems(all.To, count), all.Add))
+		return r.LookedUp(e.replyItems(all.Kind, h.randomItems(all.To, count), all.Add))
 	}
 	return r.replyRange(h.c, all, e)
 }

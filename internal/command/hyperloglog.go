@@ -65,7 +65,7 @@ func copySketch(s hyperloglog.Sketch) hyperloglog.Sketch {
 // saveSketch writes a sketch whose registers have changed, and returns reply.
 func (r *Record) saveSketch(s hyperloglog.Sketch, reply Reply, e *Env) Reply {
 	if int64(len(s)) > e.MaxValue {
-		return errorReply(ErrTooLong)
+		return ErrorReply(ErrTooLong)
 	}
 	s.InvalidateCount()
 	r.commitValue(s)
@@ -85,7 +85,7 @@ func pfaddArgs(_ *Command, argv [][]byte, a *Args) string {
 func pfadd(r *Record, a *Args, e *Env) Reply {
 	s, text := r.readSketch(e)
 	if text != "" {
-		return errorReply(text)
+		return ErrorReply(text)
 	}
 	// A dense sketch is read in place. A sparse one is decoded once, which also validates it.
 	var decoded hyperloglog.Registers
@@ -93,7 +93,7 @@ func pfadd(r *Record, a *Args, e *Env) Reply {
 	if !r.Live {
 		s = hyperloglog.New()
 	} else if !s.Dense() && !s.MergeInto(&decoded) {
-		return errorReply(errCorruptSketch)
+		return ErrorReply(errCorruptSketch)
 	}
 	for b := a.Value; len(b) > 0; b = b[updateSize:] {
 		index, value := int(binary.LittleEndian.Uint16(b)), b[2]
@@ -106,9 +106,9 @@ func pfadd(r *Record, a *Args, e *Env) Reply {
 		s, decoded[index] = s.Raise(index, value), value
 	}
 	if !changed {
-		return intReply(0)
+		return IntReply(0)
 	}
-	return r.saveSketch(s, intReply(1), e)
+	return r.saveSketch(s, IntReply(1), e)
 }
 
 // withUnion returns the reply of use for the union of the records' sketches, and counts the lookups.
@@ -116,9 +116,9 @@ func withUnion(rs []*Record, e *Env, use func(*hyperloglog.Registers) Reply) Rep
 	var union hyperloglog.Registers
 	var lookups Reply
 	for _, r := range rs {
-		lookups = r.lookedUp(lookups)
+		lookups = r.LookedUp(lookups)
 		if text := r.mergeSketchInto(&union, e); text != "" {
-			return errorReply(text).withLookups(lookups)
+			return ErrorReply(text).withLookups(lookups)
 		}
 	}
 	return use(&union).withLookups(lookups)
@@ -140,7 +140,7 @@ func pfcount(rs []*Record, _ []Args, e *Env) Reply {
 			s.CacheCount(n)
 			r.commitValue(s)
 		}
-		return intReply(n)
+		return IntReply(n)
 	})
 }
 

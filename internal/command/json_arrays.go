@@ -45,9 +45,9 @@ func jsonArrIndex(d *document, p jsondoc.Path, args [][]byte) Reply {
 	ok := parseIndexes(args[1:], &start, &stop)
 	switch {
 	case !ok:
-		return errorReply(ErrNotInteger)
+		return ErrorReply(ErrNotInteger)
 	case !d.r.Live:
-		return d.r.lookedUp(noPath(p.Text, ""))
+		return d.r.LookedUp(noPath(p.Text, ""))
 	}
 	return jsonQuery{kind: jsondoc.Array}.run(d, p, func(array jsondoc.Node) Reply {
 		from, to := 0, math.MaxInt
@@ -64,11 +64,11 @@ func jsonArrIndex(d *document, p jsondoc.Path, args [][]byte) Reply {
 				break
 			}
 			if i >= from && d.Equal(d.Value(element), wanted.text) {
-				return intReply(int64(i))
+				return IntReply(int64(i))
 			}
 			i++
 		}
-		return intReply(-1)
+		return IntReply(-1)
 	})
 }
 
@@ -80,7 +80,7 @@ func jsonArrInsert(d *document, p jsondoc.Path, args [][]byte) Reply {
 	var index int
 	ok := parseIndexes(args[:1], &index)
 	if !ok {
-		return errorReply(ErrNotInteger)
+		return ErrorReply(ErrNotInteger)
 	}
 	return d.insertElements("json.arrinsert", p, args[1:], func(length int) int { return jsondoc.FromEnd(index, length) })
 }
@@ -100,7 +100,7 @@ func (d *document) insertElements(event string, p jsondoc.Path, args [][]byte, i
 		length := d.Len(array)
 		switch index := indexIn(length); {
 		case index < 0 || index > length:
-			return errorReply("ERR index out of bounds")
+			return ErrorReply("ERR index out of bounds")
 		case !deepest.fitsAt(array.Depth + 1):
 			return jsonError(jsondoc.ErrDepth)
 		case index == length:
@@ -108,7 +108,7 @@ func (d *document) insertElements(event string, p jsondoc.Path, args [][]byte, i
 		default:
 			d.InsertBefore(d.Element(array, index), elements)
 		}
-		return intReply(int64(length + len(texts)))
+		return IntReply(int64(length + len(texts)))
 	})
 }
 
@@ -116,7 +116,7 @@ func jsonArrPop(d *document, p jsondoc.Path, args [][]byte) Reply {
 	index := -1
 	ok := parseIndexes(args, &index)
 	if !ok {
-		return errorReply(ErrNotInteger)
+		return ErrorReply(ErrNotInteger)
 	}
 	return jsonUpdate{"json.arrpop", jsondoc.Array}.run(d, p, func(array jsondoc.Node) Reply {
 		if !d.HasChildren(array) {
@@ -133,7 +133,7 @@ func jsonArrTrim(d *document, p jsondoc.Path, args [][]byte) Reply {
 	var start, stop int
 	ok := parseIndexes(args, &start, &stop)
 	if !ok {
-		return errorReply(ErrNotInteger)
+		return ErrorReply(ErrNotInteger)
 	}
 	return jsonUpdate{"json.arrtrim", jsondoc.Array}.run(d, p, func(array jsondoc.Node) Reply {
 		length := d.Len(array)
@@ -147,6 +147,6 @@ func jsonArrTrim(d *document, p jsondoc.Path, args [][]byte) Reply {
 		if to < length {
 			d.RemoveElements(array, d.Element(array, to), length-to)
 		}
-		return intReply(int64(to - from))
+		return IntReply(int64(to - from))
 	})
 }

@@ -10,13 +10,13 @@ import (
 
 // The commands that return JSON values as text.
 var (
-	_ = registerOnKey(Command{Name: "json.get", MinArgsForValue: 2}, jsonGet)
-	_ = registerOnKeys(Command{Name: "json.mget", MinArgsForValue: 2}, jsonMGet)
+	_ = RegisterOnKey(Command{Name: "json.get", MinArgsForValue: 2}, jsonGet)
+	_ = RegisterOnKeys(Command{Name: "json.mget", MinArgsForValue: 2}, jsonMGet)
 )
 
 // noPath returns the error for a legacy path without a match.
 func noPath(path []byte, suffix string) Reply {
-	return errorReply("ERR Path '" + string(path) + "' does not exist" + suffix)
+	return ErrorReply("ERR Path '" + string(path) + "' does not exist" + suffix)
 }
 
 // excerpt collects the parts of a reply in two passes. The first measures it, so that its memory is reserved and
@@ -171,7 +171,7 @@ func jsonGet(r *Record, args [][]byte, e *Env) Reply {
 	case r.holdsOtherThanJSON():
 		return wrongType
 	case !r.Live:
-		return r.lookedUp(Reply{Kind: Nil})
+		return r.LookedUp(Reply{Kind: Nil})
 	}
 	loaded := d.load()
 	if !loaded {
@@ -185,7 +185,7 @@ func jsonGet(r *Record, args [][]byte, e *Env) Reply {
 			return jsonError(jsondoc.ErrMemory)
 		}
 	}
-	return r.lookedUp(reply)
+	return r.LookedUp(reply)
 }
 
 // jsonMGet replies nil for a key that is no document, or that lacks a legacy path.
@@ -197,7 +197,7 @@ func jsonMGet(rs []*Record, args [][]byte, e *Env) Reply {
 	}
 	reply := Reply{Kind: Array}
 	for _, r := range rs {
-		reply = r.lookedUp(reply)
+		reply = r.LookedUp(reply)
 		d, one, held := r.newDocument(m, e), Reply{Kind: Nil}, m.Held()
 		loaded := r.Live && r.Type == kv.TypeJSON && d.load() // after missing pages, the other keys request theirs
 		if loaded {
@@ -217,12 +217,12 @@ func jsonMGet(rs []*Record, args [][]byte, e *Env) Reply {
 
 // addElement appends an element to an aggregate reply, and accounts for it. It adds nothing without the memory.
 func (d *document) addElement(to *Reply, element Reply) {
-	size := replyHeaderSize + len(element.Text) + len(element.Bytes)
+	size := ReplyHeaderSize + len(element.Text) + len(element.Bytes)
 	d.Charge(size)
 	granted := d.Reserve(size)
 	if granted {
 		to.Bytes = jsondoc.Grow(to.Bytes, size)
-		to.add(element)
+		to.Add(element)
 	}
 }
 

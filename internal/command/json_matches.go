@@ -19,8 +19,8 @@ var (
 	_ = registerJSON(Command{Name: "json.toggle"}, 0, jsonToggle)
 	_ = registerJSON(Command{Name: "json.numincrby"}, 1, jsonAddition.run)
 	_ = registerJSON(Command{Name: "json.nummultby"}, 1, jsonMultiplication.run)
-	_ = registerOnKey(Command{Name: "json.strappend"}, jsonStrAppend)
-	_ = registerOnKey(Command{Name: "json.debug|memory", Differs: "returns the length of the compact text."}, jsonDebugMemory)
+	_ = RegisterOnKey(Command{Name: "json.strappend"}, jsonStrAppend)
+	_ = RegisterOnKey(Command{Name: "json.debug|memory", Differs: "returns the length of the compact text."}, jsonDebugMemory)
 )
 
 // jsonQuery describes a command that reads each match of a path.
@@ -34,16 +34,16 @@ type jsonQuery struct {
 func (q jsonQuery) run(d *document, p jsondoc.Path, answer func(jsondoc.Node) Reply) Reply {
 	switch {
 	case !d.r.Live && (p.Legacy || q.kind == 0):
-		return d.r.lookedUp(Reply{Kind: Nil})
+		return d.r.LookedUp(Reply{Kind: Nil})
 	case !d.r.Live:
-		return d.r.lookedUp(noDocument)
+		return d.r.LookedUp(noDocument)
 	}
 	loaded := d.load()
 	if !loaded {
 		return lacksPages
 	}
 	if p.Legacy {
-		return d.r.lookedUp(d.finish("", q.answerFirst(d, p, answer)))
+		return d.r.LookedUp(d.finish("", q.answerFirst(d, p, answer)))
 	}
 	all := Reply{Kind: Array}
 	for n := range d.Select(p) {
@@ -55,7 +55,7 @@ func (q jsonQuery) run(d *document, p jsondoc.Path, answer func(jsondoc.Node) Re
 		}
 		d.addElement(&all, one)
 	}
-	return d.r.lookedUp(d.finish("", all))
+	return d.r.LookedUp(d.finish("", all))
 }
 
 func (q jsonQuery) accepts(k jsondoc.Kind) bool { return q.kind == 0 || q.kind == k }
@@ -68,7 +68,7 @@ func (q jsonQuery) answerFirst(d *document, p jsondoc.Path, answer func(jsondoc.
 	case !found:
 		return noPath(p.Text, "")
 	case !q.accepts(d.Kind(n)):
-		return errorReply("WRONGTYPE wrong type of path value - expected " + q.kind.String() + " but found " + d.typeName(n))
+		return ErrorReply("WRONGTYPE wrong type of path value - expected " + q.kind.String() + " but found " + d.typeName(n))
 	}
 	return answer(n)
 }
@@ -136,14 +136,14 @@ func (d *document) typeName(n jsondoc.Node) string {
 
 // either returns a reply that depends on the protocol.
 func (d *document) either(resp2, resp3 Reply) Reply {
-	reply := Reply{Kind: Either}.withLookups(resp2)
+	reply := Reply{Kind: Either, Hits: resp2.Hits, Misses: resp2.Misses}
 	d.addElement(&reply, resp2)
 	d.addElement(&reply, resp3)
 	return reply
 }
 
 func jsonType(d *document, p jsondoc.Path, _ [][]byte) Reply {
-	reply := jsonQuery{nilIfNoMatch: true}.run(d, p, func(n jsondoc.Node) Reply { return bulkReply(d.typeName(n)) })
+	reply := jsonQuery{nilIfNoMatch: true}.run(d, p, func(n jsondoc.Node) Reply { return BulkReply(d.typeName(n)) })
 	if reply.Kind == Error {
 		return reply
 	}
@@ -163,9 +163,9 @@ func jsonResp(d *document, p jsondoc.Path, _ [][]byte) Reply {
 // opening bracket.
 func (d *document) appendAsReply(b []byte, n jsondoc.Node) []byte {
 	appendOne := func(r Reply) {
-		d.Charge(2*replyHeaderSize + len(r.Bytes))
-		d.Reserve(replyHeaderSize + len(r.Bytes))
-		b = r.Append(jsondoc.Grow(b, replyHeaderSize+len(r.Bytes)))
+		d.Charge(2*ReplyHeaderSize + len(r.Bytes))
+		d.Reserve(ReplyHeaderSize + len(r.Bytes))
+		b = r.Append(jsondoc.Grow(b, ReplyHeaderSize+len(r.Bytes)))
 	}
 	switch kind := d.Kind(n); kind {
 	case jsondoc.String:
@@ -191,7 +191,7 @@ func (d *document) appendAsReply(b []byte, n jsondoc.Node) []byte {
 			b = d.appendAsReply(b, child)
 			count++
 		}
-		completeHeader(b[header:], count)
+		CompleteHeader(b[header:], count)
 	}
 	return b
 }
@@ -200,9 +200,9 @@ func (d *document) appendAsReply(b []byte, n jsondoc.Node) []byte {
 func (d *document) numberReply(text []byte) Reply {
 	f, i, isInteger := d.ParseNumber(text)
 	if isInteger {
-		return intReply(i)
+		return IntReply(i)
 	}
-	return scoreReply(f)
+	return ScoreReply(f)
 }
 
 func jsonDebugMemory(r *Record, args [][]byte, e *Env) Reply {
@@ -212,24 +212,24 @@ func jsonDebugMemory(r *Record, args [][]byte, e *Env) Reply {
 	case 1:
 		return jsonHandler(measureValues).run(r, afterKey[0], nil, e)
 	}
-	return errorReply(ArityError("json.debug|memory"))
+	return ErrorReply(ArityError("json.debug|memory"))
 }
 
 func measureValues(d *document, p jsondoc.Path, _ [][]byte) Reply {
 	switch {
 	case !d.r.Live && p.Legacy:
-		return intReply(0)
+		return IntReply(0)
 	case !d.r.Live:
 		return Reply{Kind: Array}
 	}
-	return jsonQuery{}.run(d, p, func(n jsondoc.Node) Reply { return intReply(int64(len(d.Value(n)))) })
+	return jsonQuery{}.run(d, p, func(n jsondoc.Node) Reply { return IntReply(int64(len(d.Value(n)))) })
 }
 
-func (d *document) countChildren(n jsondoc.Node) Reply { return intReply(int64(d.Len(n))) }
+func (d *document) countChildren(n jsondoc.Node) Reply { return IntReply(int64(d.Len(n))) }
 
 func jsonObjLen(d *document, p jsondoc.Path, _ [][]byte) Reply {
 	if !d.r.Live && !p.Legacy {
-		return d.r.lookedUp(noPath(p.Text, noMatchSuffixes[jsondoc.Object]))
+		return d.r.LookedUp(noPath(p.Text, noMatchSuffixes[jsondoc.Object]))
 	}
 	return jsonQuery{kind: jsondoc.Object, nilIfNoMatch: true}.run(d, p, d.countChildren)
 }
@@ -248,7 +248,7 @@ func jsonObjKeys(d *document, p jsondoc.Path, _ [][]byte) Reply {
 func (d *document) stringLength(n jsondoc.Node) int64 { return int64(len(d.Unquote(d.Value(n)))) }
 
 func jsonStrLen(d *document, p jsondoc.Path, _ [][]byte) Reply {
-	return jsonQuery{kind: jsondoc.String}.run(d, p, func(n jsondoc.Node) Reply { return intReply(d.stringLength(n)) })
+	return jsonQuery{kind: jsondoc.String}.run(d, p, func(n jsondoc.Node) Reply { return IntReply(d.stringLength(n)) })
 }
 
 // jsonStrAppend has its optional path in front of a required argument.
@@ -259,7 +259,7 @@ func jsonStrAppend(r *Record, args [][]byte, e *Env) Reply {
 	case 2:
 		return jsonHandler(appendToStrings).run(r, args[0], args[1:], e)
 	}
-	return errorReply(ArityError("json.strappend"))
+	return ErrorReply(ArityError("json.strappend"))
 }
 
 func appendToStrings(d *document, p jsondoc.Path, args [][]byte) Reply {
@@ -268,12 +268,12 @@ func appendToStrings(d *document, p jsondoc.Path, args [][]byte) Reply {
 		return jsonError(err)
 	}
 	if jsondoc.KindOf(suffix.text) != jsondoc.String {
-		return errorReply("WRONGTYPE wrong type of path value - expected string but found " + jsondoc.KindOf(suffix.text).String())
+		return ErrorReply("WRONGTYPE wrong type of path value - expected string but found " + jsondoc.KindOf(suffix.text).String())
 	}
 	added := int64(len(d.Unquote(suffix.text)))
 	return jsonUpdate{"json.strappend", jsondoc.String}.run(d, p, func(n jsondoc.Node) Reply {
 		d.ExtendString(n, suffix.text)
-		return intReply(d.stringLength(n) + added)
+		return IntReply(d.stringLength(n) + added)
 	})
 }
 
@@ -289,7 +289,7 @@ func jsonToggle(d *document, p jsondoc.Path, _ [][]byte) Reply {
 		if p.Legacy {
 			return Reply{Kind: Bulk, Bytes: text}
 		}
-		return intReply(BoolToInt(value))
+		return IntReply(BoolToInt(value))
 	})
 }
 
@@ -337,7 +337,7 @@ func (op jsonArithmetic) run(d *document, p jsondoc.Path, args [][]byte) Reply {
 		return jsonError(err)
 	}
 	if jsondoc.KindOf(operand.text) != jsondoc.Number {
-		return errorReply("ERR bad input number")
+		return ErrorReply("ERR bad input number")
 	}
 	results, last := jsonUpdate{op.event, jsondoc.Number}.collect(d, p, func(n jsondoc.Node) Reply {
 		result, err := op.compute(d.Meter, d.Value(n), operand.text)

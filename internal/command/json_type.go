@@ -47,14 +47,14 @@ func buildDocument(r *Record, document rdb.Members, e *Env) (commit func(), err 
 
 // snapshotDocument returns the pieces. The reader joins them, so that the router needs no memory for the whole text.
 func snapshotDocument(r *Record, e *Env) (all Range, name string) {
-	addPiece := func(reply *Reply, it tree.Item) { reply.add(Reply{Kind: Bulk, Bytes: it.Value}) }
+	addPiece := func(reply *Reply, it tree.Item) { reply.Add(Reply{Kind: Bulk, Bytes: it.Value}) }
 	return Range{Kind: Array, Add: addPiece, To: e.Trees.Open(r.Value).Len(0)}, r.Type.String()
 }
 
 // salvageDocument turns the key into a list of the intact stretches of its text. A document that lacks a
 // part is not valid, and any repair would give applications data that no client wrote.
 func salvageDocument(r *Record, e *Env) (saved int, note string) {
-	damaged, parts := e.Trees.OpenDamaged(r.Value), e.newCollection()
+	damaged, parts := e.Trees.OpenDamaged(r.Value), e.Trees.Open(nil)
 	var part []byte
 	for rank := range damaged.Len(0) + 1 { // the rank past the end completes the last part
 		piece, intact := damaged.At(0, rank)
@@ -67,9 +67,9 @@ func salvageDocument(r *Record, e *Env) (saved int, note string) {
 		}
 	}
 	if saved == 0 {
-		r.delete()
-		return 0, nothingSalvaged
+		r.Delete()
+		return 0, "nothing was left, so the key is deleted"
 	}
-	r.putCollection(kv.TypeList, parts)
+	r.PutCollection(kv.TypeList, parts)
 	return saved, fmt.Sprintf("the key is now a list of the intact parts of the document's text (%d): read them with LRANGE", parts.Len(0))
 }

@@ -35,7 +35,7 @@ func lcsArgs(_ *Command, argv [][]byte, a *Args) string {
 
 func lcs(rs []*Record, as []Args, e *Env) Reply {
 	one, other, a := rs[0].replyInt(0), rs[1].replyInt(0), &as[0]
-	reply := errorReply("ERR The specified keys must contain string values")
+	reply := ErrorReply("ERR The specified keys must contain string values")
 	if rs[0].isString() && rs[1].isString() {
 		reply = lcsOf(rs[0].readWhole(e), rs[1].readWhole(e), a, e)
 	}
@@ -45,16 +45,16 @@ func lcs(rs []*Record, as []Args, e *Env) Reply {
 
 func lcsOf(x, y []byte, a *Args, e *Env) Reply {
 	if a.DeferredError != "" {
-		return errorReply(a.DeferredError)
+		return ErrorReply(a.DeferredError)
 	}
 	if int64(len(x)+1)*int64(len(y)+1)*4 > e.MaxValue {
-		return errorReply("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len" + maxValueAdvice)
+		return ErrorReply("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len" + maxValueAdvice)
 	}
 	e.Cost += int64(len(x)) * int64(len(y)) / 32
 	t := newLCSTable(x, y)
 	length := int64(t.at(len(x), len(y)))
 	if a.M&lcsLength != 0 {
-		return intReply(length)
+		return IntReply(length)
 	}
 	common, matches := t.backtrack(int(length))
 	if a.M&lcsIndexes == 0 {
@@ -65,13 +65,13 @@ func lcsOf(x, y []byte, a *Args, e *Env) Reply {
 		if m.length < a.N {
 			continue
 		}
-		items := []Reply{aggregateReply(Array, intReply(m.x), intReply(m.x+m.length-1)), aggregateReply(Array, intReply(m.y), intReply(m.y+m.length-1))}
+		items := []Reply{AggregateReply(Array, IntReply(m.x), IntReply(m.x+m.length-1)), AggregateReply(Array, IntReply(m.y), IntReply(m.y+m.length-1))}
 		if a.M&lcsMatchLength != 0 {
-			items = append(items, intReply(m.length))
+			items = append(items, IntReply(m.length))
 		}
-		list = append(list, aggregateReply(Array, items...))
+		list = append(list, AggregateReply(Array, items...))
 	}
-	return aggregateReply(Map, bulkReply("matches"), aggregateReply(Array, list...), bulkReply("len"), intReply(length))
+	return AggregateReply(Map, BulkReply("matches"), AggregateReply(Array, list...), BulkReply("len"), IntReply(length))
 }
 
 // lcsTable is the dynamic programming table: the LCS length of x[:i] and y[:j] for all i and j.

@@ -22,7 +22,7 @@ func popElement(r *Record, a *Args, e *Env) Reply {
 	if c == nil {
 		return wrongType
 	}
-	reply := aggregateReply(Array, Reply{Kind: Bulk, Bytes: a.Value}, Reply{Kind: Bulk, Bytes: end.pop(c)})
+	reply := AggregateReply(Array, Reply{Kind: Bulk, Bytes: a.Value}, Reply{Kind: Bulk, Bytes: end.pop(c)})
 	r.save(c, end.popEvent())
 	return reply
 }
@@ -71,7 +71,7 @@ func moveElement(rs []*Record, as []Args, e *Env) Reply {
 	element := from.pop(c)
 	if destination == source {
 		to.push(c, element)
-		source.addEvent(to.pushEvent())
+		source.AddEvent(to.pushEvent())
 	} else {
 		other := destination.open(kv.TypeList, e)
 		to.push(other, element)

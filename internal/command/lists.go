@@ -11,20 +11,20 @@ import (
 // This file implements the commands on one list. A list's elements are the items of tree 0, without keys.
 
 var (
-	_ = registerOnKey(Command{Name: "lpush"}, pushCommand(left, true))
-	_ = registerOnKey(Command{Name: "rpush"}, pushCommand(right, true))
-	_ = registerOnKey(Command{Name: "lpushx"}, pushCommand(left, false))
-	_ = registerOnKey(Command{Name: "rpushx"}, pushCommand(right, false))
-	_ = registerOnKey(Command{Name: "lpop", MinArgsForValue: 2}, popCommand(left))
-	_ = registerOnKey(Command{Name: "rpop", MinArgsForValue: 2}, popCommand(right))
-	_ = registerOnKey(Command{Name: "llen"}, llen)
-	_ = registerOnKey(Command{Name: "lindex", MinArgsForValue: 3}, lindex)
-	_ = registerOnKey(Command{Name: "lrange", MinArgsForValue: 4}, lrange)
-	_ = registerOnKey(Command{Name: "lset"}, lset)
-	_ = registerOnKey(Command{Name: "linsert"}, linsert)
-	_ = registerOnKey(Command{Name: "ltrim"}, ltrim)
-	_ = registerOnKey(Command{Name: "lrem"}, lrem)
-	_ = registerOnKey(Command{Name: "lpos"}, lpos)
+	_ = RegisterOnKey(Command{Name: "lpush"}, pushCommand(left, true))
+	_ = RegisterOnKey(Command{Name: "rpush"}, pushCommand(right, true))
+	_ = RegisterOnKey(Command{Name: "lpushx"}, pushCommand(left, false))
+	_ = RegisterOnKey(Command{Name: "rpushx"}, pushCommand(right, false))
+	_ = RegisterOnKey(Command{Name: "lpop", MinArgsForValue: 2}, popCommand(left))
+	_ = RegisterOnKey(Command{Name: "rpop", MinArgsForValue: 2}, popCommand(right))
+	_ = RegisterOnKey(Command{Name: "llen"}, llen)
+	_ = RegisterOnKey(Command{Name: "lindex", MinArgsForValue: 3}, lindex)
+	_ = RegisterOnKey(Command{Name: "lrange", MinArgsForValue: 4}, lrange)
+	_ = RegisterOnKey(Command{Name: "lset"}, lset)
+	_ = RegisterOnKey(Command{Name: "linsert"}, linsert)
+	_ = RegisterOnKey(Command{Name: "ltrim"}, ltrim)
+	_ = RegisterOnKey(Command{Name: "lrem"}, lrem)
+	_ = RegisterOnKey(Command{Name: "lpos"}, lpos)
 )
 
 func addElement(reply *Reply, it tree.Item) { reply.addBulk(it.Value) }
@@ -94,7 +94,7 @@ func (end listEnd) popMany(r *Record, c *tree.Collection, count int64, e *Env) R
 	span := Range{Kind: Array, From: from, To: to, Backward: end == right, Add: addElement}
 	reply := span.Read(c, 0, to-from, e.tooLong)
 	if e.tooLong(len(reply.Bytes)) {
-		return errorReply(ErrReplyTooLarge)
+		return ErrorReply(ErrReplyTooLarge)
 	}
 	c.Remove(0, from, to-from)
 	r.save(c, end.popEvent())
@@ -109,18 +109,18 @@ func pushCommand(end listEnd, creates bool) func(*Record, [][]byte, *Env) Reply 
 		case c == nil:
 			return wrongType
 		case !r.Live && !creates:
-			return intReply(0)
+			return IntReply(0)
 		}
 		for _, element := range elements {
 			if int64(len(element)) > e.MaxValue {
-				return errorReply(ErrTooLong)
+				return ErrorReply(ErrTooLong)
 			}
 		}
 		for _, element := range elements {
 			end.push(c, element)
 		}
 		r.save(c, end.pushEvent())
-		return intReply(int64(c.Len(0)))
+		return IntReply(int64(c.Len(0)))
 	}
 }
 
@@ -129,12 +129,12 @@ func popCommand(end listEnd) func(*Record, [][]byte, *Env) Reply {
 	return func(r *Record, args [][]byte, e *Env) Reply {
 		count, ok := int64(0), true
 		if len(args) > 1 {
-			return errorReply(ArityError(end.popEvent()))
+			return ErrorReply(ArityError(end.popEvent()))
 		} else if len(args) == 1 {
 			count, ok = ParseInt(args[0])
 		}
 		if !ok || count < 0 {
-			return errorReply("ERR value is out of range, must be positive")
+			return ErrorReply("ERR value is out of range, must be positive")
 		}
 		c := r.open(kv.TypeList, e)
 		switch {
@@ -156,7 +156,7 @@ func popCommand(end listEnd) func(*Record, [][]byte, *Env) Reply {
 func llen(r *Record, _ [][]byte, e *Env) Reply {
 	c := r.open(kv.TypeList, e)
 	if c == nil {
-		return r.lookedUp(wrongType)
+		return r.LookedUp(wrongType)
 	}
 	return r.replyInt(int64(c.Len(0)))
 }
@@ -174,16 +174,16 @@ func lindex(r *Record, args [][]byte, e *Env) Reply {
 	index, ok := ParseInt(args[0])
 	switch {
 	case c == nil:
-		return r.lookedUp(wrongType)
+		return r.LookedUp(wrongType)
 	case r.Live && !ok:
-		return r.lookedUp(errorReply(ErrNotInteger))
+		return r.LookedUp(ErrorReply(ErrNotInteger))
 	}
 	rank, exists := rankOfIndex(c, index)
 	if !exists {
-		return r.lookedUp(Reply{Kind: Nil})
+		return r.LookedUp(Reply{Kind: Nil})
 	}
 	it, _ := c.At(0, rank)
-	return r.lookedUp(Reply{Kind: Bulk, Bytes: bytes.Clone(it.Value)})
+	return r.LookedUp(Reply{Kind: Bulk, Bytes: bytes.Clone(it.Value)})
 }
 
 func lset(r *Record, args [][]byte, e *Env) Reply {
@@ -193,15 +193,15 @@ func lset(r *Record, args [][]byte, e *Env) Reply {
 	case c == nil:
 		return wrongType
 	case !r.Live:
-		return errorReply("ERR no such key")
+		return ErrorReply("ERR no such key")
 	case !ok:
-		return errorReply(ErrNotInteger)
+		return ErrorReply(ErrNotInteger)
 	case int64(len(args[1])) > e.MaxValue:
-		return errorReply(ErrTooLong)
+		return ErrorReply(ErrTooLong)
 	}
 	rank, exists := rankOfIndex(c, index)
 	if !exists {
-		return errorReply("ERR index out of range")
+		return ErrorReply("ERR index out of range")
 	}
 	c.Replace(0, rank, tree.Item{Value: args[1]})
 	r.save(c, "lset")
@@ -211,11 +211,11 @@ func lset(r *Record, args [][]byte, e *Env) Reply {
 func lrange(r *Record, args [][]byte, e *Env) Reply {
 	var a Args
 	if text := parseNumbers(&a, args...); text != "" {
-		return errorReply(text)
+		return ErrorReply(text)
 	}
 	c := r.open(kv.TypeList, e)
 	if c == nil {
-		return r.lookedUp(wrongType)
+		return r.LookedUp(wrongType)
 	}
 	from, to := rankRange(a.N, a.M, c.Len(0))
 	return r.replyRange(c, Range{Kind: Array, From: from, To: to, Add: addElement}, e)
@@ -224,7 +224,7 @@ func lrange(r *Record, args [][]byte, e *Env) Reply {
 func ltrim(r *Record, args [][]byte, e *Env) Reply {
 	var a Args
 	if text := parseNumbers(&a, args...); text != "" {
-		return errorReply(text)
+		return ErrorReply(text)
 	}
 	c := r.open(kv.TypeList, e)
 	if c == nil {
@@ -234,7 +234,7 @@ func ltrim(r *Record, args [][]byte, e *Env) Reply {
 	c.Remove(0, to, c.Len(0))
 	c.Remove(0, 0, from)
 	if r.Live && !c.Changed() { // Redis counts it as a write, for WATCH and notifications
-		r.addEvent("ltrim")
+		r.AddEvent("ltrim")
 		r.setExpiry(r.Expiry, e)
 	}
 	r.save(c, "ltrim")
@@ -244,16 +244,16 @@ func ltrim(r *Record, args [][]byte, e *Env) Reply {
 func linsert(r *Record, args [][]byte, e *Env) Reply {
 	after, pivot, element := EqualFold(args[0], "after"), args[1], args[2]
 	if !after && !EqualFold(args[0], "before") {
-		return errorReply(ErrSyntax)
+		return ErrorReply(ErrSyntax)
 	}
 	c := r.open(kv.TypeList, e)
 	switch {
 	case c == nil:
 		return wrongType
 	case !r.Live:
-		return intReply(0)
+		return IntReply(0)
 	case int64(len(element)) > e.MaxValue:
-		return errorReply(ErrTooLong)
+		return ErrorReply(ErrTooLong)
 	}
 	at := -1
 	left.scan(c, 0, c.Len(0), func(rank int, found []byte) bool {
@@ -263,11 +263,11 @@ func linsert(r *Record, args [][]byte, e *Env) Reply {
 		return at < 0
 	})
 	if at < 0 {
-		return intReply(-1)
+		return IntReply(-1)
 	}
 	c.Insert(0, at, tree.Item{Value: element})
 	r.save(c, "linsert")
-	return intReply(int64(c.Len(0)))
+	return IntReply(int64(c.Len(0)))
 }
 
 // maxRemovalRuns is how many runs of equal elements LREM finds before it removes them.
@@ -276,7 +276,7 @@ const maxRemovalRuns = 1000
 func lrem(r *Record, args [][]byte, e *Env) Reply {
 	count, ok := ParseInt(args[0])
 	if !ok {
-		return errorReply(ErrNotInteger)
+		return ErrorReply(ErrNotInteger)
 	}
 	c := r.open(kv.TypeList, e)
 	if c == nil {
@@ -309,7 +309,7 @@ func lrem(r *Record, args [][]byte, e *Env) Reply {
 		}
 	}
 	r.save(c, "lrem")
-	return intReply(int64(before - c.Len(0)))
+	return IntReply(int64(before - c.Len(0)))
 }
 
 // lposOptions are the options of LPOS.
@@ -352,11 +352,11 @@ func (o *lposOptions) parse(args [][]byte) (text string) {
 func lpos(r *Record, args [][]byte, e *Env) Reply {
 	o := lposOptions{rank: 1, count: -1}
 	if text := o.parse(args[1:]); text != "" {
-		return errorReply(text)
+		return ErrorReply(text)
 	}
 	c := r.open(kv.TypeList, e)
 	if c == nil {
-		return r.lookedUp(wrongType)
+		return r.LookedUp(wrongType)
 	}
 	n, skip, reply := int64(c.Len(0)), max(o.rank, -o.rank)-1, Reply{Kind: Array}
 	if o.maxLen > 0 {
@@ -373,14 +373,14 @@ func lpos(r *Record, args [][]byte, e *Env) Reply {
 			skip--
 			return true
 		case o.count < 0:
-			reply = intReply(int64(rank))
+			reply = IntReply(int64(rank))
 			return false
 		}
-		reply.add(intReply(int64(rank)))
+		reply.Add(IntReply(int64(rank)))
 		return reply.N != o.count && !e.tooLong(len(reply.Bytes))
 	})
 	if e.tooLong(len(reply.Bytes)) {
-		return errorReply(ErrReplyTooLarge)
+		return ErrorReply(ErrReplyTooLarge)
 	}
-	return r.lookedUp(reply)
+	return r.LookedUp(reply)
 }

@@ -25,8 +25,8 @@ func (r *Record) encodeLongValue(e *Env) ([]byte, error) {
 	written := 0
 	pace := func(n int) {
 		written += n
-		e.chargeBytes(n)
-		e.reserveReply(written)
+		e.ChargeBytes(n)
+		e.ReserveReply(written)
 	}
 	if sparse := dataTypes[r.Type].Sparse; sparse != nil {
 		return sparse.Compress(visitAll(r.ListMembers(new(rdb.Record), e)), e.MaxValue, pace)

@@ -51,18 +51,18 @@ type memberScan struct {
 func scanMembers(r *Record, t kv.Type, args [][]byte, e *Env, whole func(*tree.Collection) iter.Seq[tree.Item], add func(*Reply, tree.Item)) Reply {
 	cursor, ok := ParseCursor(args[0])
 	if !ok {
-		return errorReply("ERR invalid cursor")
+		return ErrorReply("ERR invalid cursor")
 	}
 	c := r.open(t, e)
 	if c == nil {
-		return r.lookedUp(wrongType)
+		return r.LookedUp(wrongType)
 	}
 	s := memberScan{count: 10, pattern: []byte("*"), add: add, scored: t == kv.TypeSortedSet, found: Reply{Kind: Array}}
 	if t == kv.TypeHash {
 		s.hash = &hash{r: r, c: c, e: e, now: r.fieldClock(e), indexed: r.fieldTimes.First != 0}
 	}
 	if text := s.parseOptions(args[1:]); text != "" && r.Live { // Redis ignores the options of a missing key
-		return r.lookedUp(errorReply(text))
+		return r.LookedUp(ErrorReply(text))
 	}
 	next := uint32(0)
 	if items := whole(c); items != nil {
@@ -73,9 +73,9 @@ func scanMembers(r *Record, t kv.Type, args [][]byte, e *Env, whole func(*tree.C
 		next = s.walk(c, uint32(cursor), e)
 	}
 	if s.timedOut {
-		return r.lookedUp(errorReply(ErrPatternTooSlow))
+		return r.LookedUp(ErrorReply(ErrPatternTooSlow))
 	}
-	return r.lookedUp(aggregateReply(Array, bulkReply(strconv.FormatUint(uint64(next), 10)), s.found))
+	return r.LookedUp(AggregateReply(Array, BulkReply(strconv.FormatUint(uint64(next), 10)), s.found))
 }
 
 // parseOptions parses COUNT, MATCH, NOVALUES and NOSCORES. It returns an error reply, or "".

@@ -52,7 +52,7 @@ func hasMember(c *tree.Collection, key []byte) bool {
 	return found
 }
 
-// keyHandler is the handler of a command on one collection; see registerOnKey.
+// keyHandler is the handler of a command on one collection; see RegisterOnKey.
 type keyHandler = func(r *Record, args [][]byte, e *Env) Reply
 
 // reading returns the handler of a command that only reads a collection of type t.
@@ -60,9 +60,9 @@ func reading(t kv.Type, read func(c *tree.Collection, args [][]byte, e *Env) Rep
 	return func(r *Record, args [][]byte, e *Env) Reply {
 		c := r.open(t, e)
 		if c == nil {
-			return r.lookedUp(wrongType)
+			return r.LookedUp(wrongType)
 		}
-		return r.lookedUp(read(c, args, e))
+		return r.LookedUp(read(c, args, e))
 	}
 }
 
@@ -70,16 +70,16 @@ func reading(t kv.Type, read func(c *tree.Collection, args [][]byte, e *Env) Rep
 func limited(handler keyHandler) keyHandler {
 	return func(r *Record, args [][]byte, e *Env) Reply {
 		if slices.ContainsFunc(args, func(arg []byte) bool { return int64(len(arg)) > e.MaxValue }) {
-			return errorReply(ErrTooLong)
+			return ErrorReply(ErrTooLong)
 		}
 		return handler(r, args, e)
 	}
 }
 
-func countMembers(c *tree.Collection, _ [][]byte, _ *Env) Reply { return intReply(int64(c.Len(0))) }
+func countMembers(c *tree.Collection, _ [][]byte, _ *Env) Reply { return IntReply(int64(c.Len(0))) }
 
 func isMember(c *tree.Collection, args [][]byte, _ *Env) Reply {
-	return intReply(BoolToInt(hasMember(c, hashedKey(args[0]))))
+	return IntReply(BoolToInt(hasMember(c, hashedKey(args[0]))))
 }
 
 func addMember(reply *Reply, item tree.Item) { reply.addBulk(memberOf(item.Key)) }
@@ -89,7 +89,7 @@ func (e *Env) replyItems(kind Kind, items iter.Seq[tree.Item], add func(*Reply, 
 	reply := Reply{Kind: kind}
 	for item := range items {
 		if add(&reply, item); e.tooLong(len(reply.Bytes)) {
-			return errorReply(ErrReplyTooLarge)
+			return ErrorReply(ErrReplyTooLarge)
 		}
 	}
 	return reply
@@ -124,7 +124,7 @@ func removing(t kv.Type, event string) keyHandler {
 			}
 		}
 		r.save(c, event)
-		return intReply(int64(before - c.Len(0)))
+		return IntReply(int64(before - c.Len(0)))
 	}
 }
 
@@ -177,7 +177,7 @@ func parseRandomArgs(args [][]byte, option string) (count int64, with bool, text
 
 // repeatsTooOften reports whether count asks for more repeated items of c than any reply can hold.
 func repeatsTooOften(c *tree.Collection, count int64) bool {
-	return -count > MaxReplyBytes/replyHeaderSize && c.Len(0) > 0
+	return -count > MaxReplyBytes/ReplyHeaderSize && c.Len(0) > 0
 }
 
 // randomItems yields count distinct random items of tree 0, or all if there are fewer. If count is negative,

@@ -30,13 +30,13 @@ func flagsOnly(f Flag) func(*Command, [][]byte, *Args) string {
 func msetNX(rs []*Record, as []Args, e *Env) Reply {
 	for _, r := range rs {
 		if r.Live {
-			return intReply(0)
+			return IntReply(0)
 		}
 	}
 	for i, r := range rs {
 		r.putString(as[i].Value, 0, e)
 	}
-	return intReply(1)
+	return IntReply(1)
 }
 
 func msetexArgs(c *Command, argv [][]byte, a *Args) (text string) {
@@ -52,7 +52,7 @@ func msetexArgs(c *Command, argv [][]byte, a *Args) (text string) {
 func msetEX(rs []*Record, as []Args, e *Env) Reply {
 	for _, r := range rs {
 		if r.Live && as[0].Flags&NX != 0 || !r.Live && as[0].Flags&XX != 0 {
-			return intReply(0)
+			return IntReply(0)
 		}
 	}
 	for i, r := range rs {
@@ -60,7 +60,7 @@ func msetEX(rs []*Record, as []Args, e *Env) Reply {
 		a.Flags &^= NX | XX // a key may be named twice
 		set(r, &a, e)
 	}
-	return intReply(1)
+	return IntReply(1)
 }
 
 // copyTo writes the record's value and expiry to another record.
@@ -68,7 +68,7 @@ func (r *Record) copyTo(to *Record, e *Env) {
 	if r.Tree() != 0 {
 		e.Trees.RequireLongRun() // which moves the tree's anchor
 	}
-	if to.put(r.replyValue().Bytes, r.Expiry, e); to.Live {
+	if to.put(r.ReplyValue().Bytes, r.Expiry, e); to.Live {
 		to.Type, to.fieldTimes, to.ReadAt = r.Type, r.fieldTimes, r.fieldClock(e)
 	}
 }
@@ -78,15 +78,15 @@ func rename(rs []*Record, as []Args, e *Env) Reply {
 	onlyNew := as[0].Flags&NX != 0
 	switch {
 	case !from.Live:
-		return errorReply("ERR no such key")
+		return ErrorReply("ERR no such key")
 	case onlyNew && to.Live: // also if both are the same key
-		return intReply(0)
+		return IntReply(0)
 	case from != to:
 		from.copyTo(to, e)
-		from.delete()
+		from.Delete()
 	}
 	if onlyNew {
-		return intReply(1)
+		return IntReply(1)
 	}
 	return Reply{Kind: OK}
 }
@@ -127,7 +127,7 @@ func copyRecord(rs []*Record, as []Args, e *Env) Reply {
 	from, to := rs[0], rs[1]
 	switch {
 	case from == to:
-		return errorReply(ErrSameObject)
+		return ErrorReply(ErrSameObject)
 	case !from.Live, to.Live && as[0].Flags&XX == 0:
 		return from.replyInt(0)
 	case from.Tree() != 0:
@@ -142,11 +142,11 @@ func move(rs []*Record, _ []Args, e *Env) Reply {
 	from, to := rs[0], rs[1]
 	switch {
 	case from == to:
-		return errorReply(ErrSameObject)
+		return ErrorReply(ErrSameObject)
 	case !from.Live || to.Live:
-		return intReply(0)
+		return IntReply(0)
 	}
 	from.copyTo(to, e)
-	from.delete()
-	return intReply(1)
+	from.Delete()
+	return IntReply(1)
 }

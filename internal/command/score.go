@@ -31,8 +31,8 @@ func strtod(text []byte) (f float64, inRange, ok bool) {
 	return f, err == nil && (f != 0 || strings.Trim(mantissa, "+-0x.") == ""), true
 }
 
-// parseScore parses a score or a weight.
-func parseScore(text []byte) (float64, bool) {
+// ParseScore parses a score or a weight.
+func ParseScore(text []byte) (float64, bool) {
 	f, inRange, ok := strtod(text)
 	return f, ok && inRange
 }
@@ -70,10 +70,11 @@ func appendScore(b []byte, score float64) []byte {
 	return append(append(append(b, mantissa...), 'e', power[0]), bytes.TrimLeft(power[1:], "0")...)
 }
 
-func scoreReply(score float64) Reply { return Reply{Kind: Double, Bytes: appendScore(nil, score)} }
+// ScoreReply returns a double, formatted as Redis formats a score.
+func ScoreReply(score float64) Reply { return Reply{Kind: Double, Bytes: appendScore(nil, score)} }
 
 // addScore appends a score to an aggregate reply.
 func (r *Reply) addScore(score float64) {
 	var buf [32]byte
-	r.add(Reply{Kind: Double, Bytes: appendScore(buf[:0], score)})
+	r.Add(Reply{Kind: Double, Bytes: appendScore(buf[:0], score)})
 }

@@ -14,13 +14,13 @@ import (
 // the pages of a set in order, and appends to its result. Its memory does not depend on the sizes of the
 // sets.
 var (
-	_ = registerOnKeys(Command{Name: "sinter", MinArgsForValue: 2}, listCombined(intersectSets))
-	_ = registerOnKeys(Command{Name: "sunion", MinArgsForValue: 2}, listCombined(uniteSets))
-	_ = registerOnKeys(Command{Name: "sdiff", MinArgsForValue: 2}, listCombined(subtractSets))
-	_ = registerOnKeys(Command{Name: "sinterstore"}, storeCombined(intersectSets, "sinterstore"))
-	_ = registerOnKeys(Command{Name: "sunionstore"}, storeCombined(uniteSets, "sunionstore"))
-	_ = registerOnKeys(Command{Name: "sdiffstore"}, storeCombined(subtractSets, "sdiffstore"))
-	_ = registerOnKeys(Command{Name: "sintercard"}, sinterCard)
+	_ = RegisterOnKeys(Command{Name: "sinter", MinArgsForValue: 2}, listCombined(intersectSets))
+	_ = RegisterOnKeys(Command{Name: "sunion", MinArgsForValue: 2}, listCombined(uniteSets))
+	_ = RegisterOnKeys(Command{Name: "sdiff", MinArgsForValue: 2}, listCombined(subtractSets))
+	_ = RegisterOnKeys(Command{Name: "sinterstore"}, storeCombined(intersectSets, "sinterstore"))
+	_ = RegisterOnKeys(Command{Name: "sunionstore"}, storeCombined(uniteSets, "sunionstore"))
+	_ = RegisterOnKeys(Command{Name: "sdiffstore"}, storeCombined(subtractSets, "sdiffstore"))
+	_ = RegisterOnKeys(Command{Name: "sintercard"}, sinterCard)
 )
 
 // setOperation yields the items of a combination of sets in key order. It may reorder sets.
@@ -32,7 +32,7 @@ func withSets(rs []*Record, e *Env, use func(sets []*tree.Collection) Reply) Rep
 	var hits, misses uint32
 	for _, r := range rs {
 		c := r.open(kv.TypeSet, e)
-		lookup := r.lookedUp(Reply{})
+		lookup := r.LookedUp(Reply{})
 		if hits, misses = hits+lookup.Hits, misses+lookup.Misses; c == nil {
 			break
 		}
@@ -63,7 +63,7 @@ func storeCombined(combine setOperation, event string) func([]*Record, [][]byte,
 				result.Insert(0, result.Len(0), item)
 			}
 			rs[0].replace(kv.TypeSet, result, event)
-			return intReply(int64(result.Len(0)))
+			return IntReply(int64(result.Len(0)))
 		})
 	}
 }
@@ -72,11 +72,11 @@ func sinterCard(rs []*Record, args [][]byte, e *Env) Reply {
 	limit := int64(0)
 	for options := args[1+len(rs):]; len(options) > 0; options = options[2:] {
 		if len(options) < 2 || !EqualFold(options[0], "limit") {
-			return errorReply(ErrSyntax)
+			return ErrorReply(ErrSyntax)
 		}
 		var ok bool
 		if limit, ok = ParseInt(options[1]); !ok || limit < 0 {
-			return errorReply("ERR LIMIT can't be negative")
+			return ErrorReply("ERR LIMIT can't be negative")
 		}
 	}
 	return withSets(rs, e, func(sets []*tree.Collection) Reply {
@@ -86,7 +86,7 @@ func sinterCard(rs []*Record, args [][]byte, e *Env) Reply {
 				break
 			}
 		}
-		return intReply(n)
+		return IntReply(n)
 	})
 }
 

@@ -12,16 +12,16 @@ import (
 // Set commands. Tree 0 of a set has an item for each member, whose key is hashedKey(member) and whose value
 // is empty. Tree 1 is empty. This is a disk format.
 var (
-	_ = registerOnKey(Command{Name: "sadd"}, limited(sadd))
-	_ = registerOnKey(Command{Name: "srem"}, removing(kv.TypeSet, "srem"))
-	_ = registerOnKey(Command{Name: "spop", MinArgsForValue: 2}, spop)
-	_ = registerOnKeys(Command{Name: "smove"}, smove)
-	_ = registerOnKey(Command{Name: "scard"}, reading(kv.TypeSet, countMembers))
-	_ = registerOnKey(Command{Name: "sismember"}, reading(kv.TypeSet, isMember))
-	_ = registerOnKey(Command{Name: "smismember"}, reading(kv.TypeSet, smisMember))
-	_ = registerOnKey(Command{Name: "smembers", MinArgsForValue: 2}, smembers)
-	_ = registerOnKey(Command{Name: "srandmember", MinArgsForValue: 2}, srandMember)
-	_ = registerOnKey(Command{Name: "sscan", MinArgsForValue: 2}, sscan)
+	_ = RegisterOnKey(Command{Name: "sadd"}, limited(sadd))
+	_ = RegisterOnKey(Command{Name: "srem"}, removing(kv.TypeSet, "srem"))
+	_ = RegisterOnKey(Command{Name: "spop", MinArgsForValue: 2}, spop)
+	_ = RegisterOnKeys(Command{Name: "smove"}, smove)
+	_ = RegisterOnKey(Command{Name: "scard"}, reading(kv.TypeSet, countMembers))
+	_ = RegisterOnKey(Command{Name: "sismember"}, reading(kv.TypeSet, isMember))
+	_ = RegisterOnKey(Command{Name: "smismember"}, reading(kv.TypeSet, smisMember))
+	_ = RegisterOnKey(Command{Name: "smembers", MinArgsForValue: 2}, smembers)
+	_ = RegisterOnKey(Command{Name: "srandmember", MinArgsForValue: 2}, srandMember)
+	_ = RegisterOnKey(Command{Name: "sscan", MinArgsForValue: 2}, sscan)
 )
 
 // insertMember adds a member to a set, unless the set has it.
@@ -42,12 +42,12 @@ func sadd(r *Record, args [][]byte, e *Env) Reply {
 		insertMember(c, args[i])
 	}
 	r.save(c, "sadd")
-	return intReply(int64(c.Len(0) - before))
+	return IntReply(int64(c.Len(0) - before))
 }
 
 func smove(rs []*Record, args [][]byte, e *Env) Reply {
 	if !rs[0].Live {
-		return intReply(0)
+		return IntReply(0)
 	}
 	from := rs[0].open(kv.TypeSet, e)
 	if from == nil || rs[1].Live && rs[1].Type != kv.TypeSet {
@@ -61,17 +61,17 @@ func smove(rs []*Record, args [][]byte, e *Env) Reply {
 		insertMember(to, args[2])
 		rs[1].save(to, "sadd")
 	}
-	return intReply(BoolToInt(found))
+	return IntReply(BoolToInt(found))
 }
 
 func spop(r *Record, args [][]byte, e *Env) Reply {
 	count, ok := int64(1), true
 	if len(args) > 1 {
-		return errorReply(ErrSyntax)
+		return ErrorReply(ErrSyntax)
 	}
 	if len(args) == 1 {
 		if count, ok = ParseInt(args[0]); !ok || count < 0 {
-			return errorReply("ERR value is out of range, must be positive")
+			return ErrorReply("ERR value is out of range, must be positive")
 		}
 	}
 	c := r.open(kv.TypeSet, e)
@@ -91,7 +91,7 @@ func spop(r *Record, args [][]byte, e *Env) Reply {
 		})
 	case n > 0:
 		c.Remove(0, 0, n)
-		reply = r.lookedUp(sortIntegers(reply)) // Redis counts a hit only in this case
+		reply = r.LookedUp(sortIntegers(reply)) // Redis counts a hit only in this case
 	}
 	r.save(c, "spop")
 	switch {
@@ -108,9 +108,9 @@ func smembers(r *Record, _ [][]byte, e *Env) Reply {
 	c := r.open(kv.TypeSet, e)
 	switch {
 	case c == nil:
-		return r.lookedUp(wrongType)
+		return r.LookedUp(wrongType)
 	case isIntset(c):
-		return r.lookedUp(e.replyItems(Members, sortedIntegers(c), addMember))
+		return r.LookedUp(e.replyItems(Members, sortedIntegers(c), addMember))
 	}
 	return r.replyRange(c, Range{Kind: Members, To: c.Len(0), Add: addMember}, e)
 }
@@ -118,7 +118,7 @@ func smembers(r *Record, _ [][]byte, e *Env) Reply {
 func smisMember(c *tree.Collection, args [][]byte, _ *Env) Reply {
 	reply := Reply{Kind: Array}
 	for _, member := range args {
-		reply.add(intReply(BoolToInt(hasMember(c, hashedKey(member)))))
+		reply.Add(IntReply(BoolToInt(hasMember(c, hashedKey(member)))))
 	}
 	return reply
 }
@@ -128,24 +128,24 @@ func srandMember(r *Record, args [][]byte, e *Env) Reply {
 	case len(args) == 0:
 		return reading(kv.TypeSet, randomMember)(r, args, e)
 	case len(args) > 1:
-		return errorReply(ErrSyntax)
+		return ErrorReply(ErrSyntax)
 	}
 	count, _, text := parseRandomArgs(args, "")
 	if text != "" {
-		return errorReply(text)
+		return ErrorReply(text)
 	}
 	c := r.open(kv.TypeSet, e)
 	if c == nil {
-		return r.lookedUp(wrongType)
+		return r.LookedUp(wrongType)
 	}
 	if repeatsTooOften(c, count) {
-		return r.lookedUp(errorReply(ErrReplyTooLarge))
+		return r.LookedUp(ErrorReply(ErrReplyTooLarge))
 	}
 	reply := e.replyItems(Array, randomItems(c, count, e), addMember)
 	if count >= int64(c.Len(0)) {
 		reply = sortIntegers(reply)
 	}
-	return r.lookedUp(reply)
+	return r.LookedUp(reply)
 }
 
 func sscan(r *Record, args [][]byte, e *Env) Reply {

@@ -13,8 +13,8 @@ import (
 
 // SORT and SORT_RO. The keys that their patterns name are found and locked as a script's are: see Txn.Find.
 var (
-	_ = registerOnKeys(Command{Name: "sort", Differs: sortNote, MinArgsForValue: 2, FindsKeys: sortFindsKeys}, sortCommand(true))
-	_ = registerOnKeys(Command{Name: "sort_ro", Differs: sortNote, MinArgsForValue: 2, FindsKeys: sortFindsKeys}, sortCommand(false))
+	_ = RegisterOnKeys(Command{Name: "sort", Differs: sortNote, MinArgsForValue: 2, FindsKeys: sortFindsKeys}, sortCommand(true))
+	_ = RegisterOnKeys(Command{Name: "sort_ro", Differs: sortNote, MinArgsForValue: 2, FindsKeys: sortFindsKeys}, sortCommand(false))
 )
 
 const sortNote = "ALPHA compares bytes, as Redis does in the C locale. See [Sorting](collections.md#sorting) for the limits."
@@ -41,14 +41,14 @@ func sortCommand(mayStore bool) func([]*Record, [][]byte, *Env) Reply {
 	return func(rs []*Record, args [][]byte, e *Env) Reply {
 		r, s := rs[0], sortRun{e: e, typ: rs[0].Type}
 		if text := s.parse(args[1:], mayStore); text != "" {
-			return errorReply(text)
+			return ErrorReply(text)
 		}
 		if !r.Live {
 			s.typ = kv.TypeList
 		} else if s.typ != kv.TypeList && s.typ != kv.TypeSet && s.typ != kv.TypeSortedSet {
-			return r.lookedUp(wrongType)
+			return r.LookedUp(wrongType)
 		}
-		s.source, s.lookups = r.open(s.typ, e), r.lookedUp(Reply{})
+		s.source, s.lookups = r.open(s.typ, e), r.LookedUp(Reply{})
 		if s.unsorted && s.typ == kv.TypeSet && (s.storeAt > 0 || e.InScript) { // Redis makes these deterministic
 			s.unsorted, s.alpha, s.by = false, true, nil
 		}
@@ -59,7 +59,7 @@ func sortCommand(mayStore bool) func([]*Record, [][]byte, *Env) Reply {
 			reply = s.list()
 		}
 		if s.failure != "" {
-			reply = errorReply(s.failure)
+			reply = ErrorReply(s.failure)
 		}
 		return reply.withLookups(s.lookups)
 	}
@@ -71,7 +71,7 @@ func (s *sortRun) list() Reply {
 		if found {
 			reply.addBulk(value)
 		} else {
-			reply.add(Reply{Kind: Nil})
+			reply.Add(Reply{Kind: Nil})
 		}
 		if s.e.tooLong(len(reply.Bytes)) {
 			s.failure = ErrReplyTooLarge
@@ -90,7 +90,7 @@ func (s *sortRun) store(destination *Record) Reply {
 	if s.failure == "" && !s.lacksKeys {
 		destination.replace(kv.TypeList, result, "sortstore")
 	}
-	return intReply(int64(result.Len(0)))
+	return IntReply(int64(result.Len(0)))
 }
 
 // visitResults passes each element within LIMIT, or its values for the GET patterns, to add. It stops at a
@@ -195,7 +195,7 @@ func parseSortWeight(text []byte) (weight float64, ok bool) {
 	if text = spec.CString(text); len(text) == 0 {
 		return 0, true
 	}
-	return parseScore(bytes.TrimLeft(text, " \t\n\v\f\r"))
+	return ParseScore(bytes.TrimLeft(text, " \t\n\v\f\r"))
 }
 
 func (s *sortRun) compare(a, b *sortItem) int {
@@ -225,7 +225,7 @@ func (s *sortRun) lookUp(p *keyPattern, element []byte) (value []byte, found boo
 		s.lacksKeys = true
 		return nil, false
 	}
-	switch s.lookups = r.lookedUp(s.lookups); {
+	switch s.lookups = r.LookedUp(s.lookups); {
 	case p.field == nil && r.Type == kv.TypeString:
 		return r.Value, r.Live
 	case p.field == nil && r.Type == kv.TypePagedString:

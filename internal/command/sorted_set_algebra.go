@@ -12,13 +12,13 @@ import (
 
 // The commands that combine sets and sorted sets.
 var (
-	_ = registerOnKeys(Command{Name: "zunion", Differs: aggregatesByCount, MinArgsForValue: 2}, zcombine(zsetUnion))
-	_ = registerOnKeys(Command{Name: "zinter", Differs: aggregatesByCount, MinArgsForValue: 2}, zcombine(zsetIntersection))
-	_ = registerOnKeys(Command{Name: "zdiff", MinArgsForValue: 2}, zcombine(zsetDifference))
-	_ = registerOnKeys(Command{Name: "zunionstore", Differs: aggregatesByCount}, zcombineAndStore(zsetUnion, "zunionstore"))
-	_ = registerOnKeys(Command{Name: "zinterstore", Differs: aggregatesByCount}, zcombineAndStore(zsetIntersection, "zinterstore"))
-	_ = registerOnKeys(Command{Name: "zdiffstore"}, zcombineAndStore(zsetDifference, "zdiffstore"))
-	_ = registerOnKeys(Command{Name: "zintercard"}, zintercard)
+	_ = RegisterOnKeys(Command{Name: "zunion", Differs: aggregatesByCount, MinArgsForValue: 2}, zcombine(zsetUnion))
+	_ = RegisterOnKeys(Command{Name: "zinter", Differs: aggregatesByCount, MinArgsForValue: 2}, zcombine(zsetIntersection))
+	_ = RegisterOnKeys(Command{Name: "zdiff", MinArgsForValue: 2}, zcombine(zsetDifference))
+	_ = RegisterOnKeys(Command{Name: "zunionstore", Differs: aggregatesByCount}, zcombineAndStore(zsetUnion, "zunionstore"))
+	_ = RegisterOnKeys(Command{Name: "zinterstore", Differs: aggregatesByCount}, zcombineAndStore(zsetIntersection, "zinterstore"))
+	_ = RegisterOnKeys(Command{Name: "zdiffstore"}, zcombineAndStore(zsetDifference, "zdiffstore"))
+	_ = RegisterOnKeys(Command{Name: "zintercard"}, zintercard)
 )
 
 const aggregatesByCount = "also supports `AGGREGATE COUNT` of Redis 8.8."
@@ -62,7 +62,7 @@ type zsetQuery struct {
 // prepare opens the keys and then parses the options, in Redis' order. It returns an error reply, or "".
 func (q *zsetQuery) prepare(rs []*Record, options [][]byte, e *Env) string {
 	for _, r := range rs {
-		q.lookups = r.lookedUp(q.lookups)
+		q.lookups = r.LookedUp(q.lookups)
 		c := r.open(kv.TypeSortedSet, e)
 		if c == nil {
 			c = r.open(kv.TypeSet, e)
@@ -92,7 +92,7 @@ func (q *zsetQuery) parseOption(word []byte, args [][]byte) (used int, text stri
 	switch weighs := q.operation != zsetDifference && !q.counts; {
 	case weighs && len(args) >= len(q.operands) && EqualFold(word, "weights"):
 		for i := range q.operands {
-			if q.operands[i].weight, ok = parseScore(args[i]); !ok {
+			if q.operands[i].weight, ok = ParseScore(args[i]); !ok {
 				return 0, "ERR weight value is not a float"
 			}
 		}
@@ -194,14 +194,14 @@ func zcombine(operation zsetOperation) func([]*Record, [][]byte, *Env) Reply {
 	return func(rs []*Record, args [][]byte, e *Env) Reply {
 		q := zsetQuery{operation: operation}
 		if text := q.prepare(rs, args[1+len(rs):], e); text != "" {
-			return q.finish(errorReply(text))
+			return q.finish(ErrorReply(text))
 		}
 		var items []tree.Item
 		size := 0 // of the reply, at least
 		for key, score := range q.run {
 			items = append(items, tree.Item{Key: scoredKey(score, memberOf(key))})
-			if size += replyHeaderSize + len(memberOf(key)); e.tooLong(size) {
-				return errorReply(ErrReplyTooLarge)
+			if size += ReplyHeaderSize + len(memberOf(key)); e.tooLong(size) {
+				return ErrorReply(ErrReplyTooLarge)
 			}
 		}
 		sortItems(items, e)
@@ -209,7 +209,7 @@ func zcombine(operation zsetOperation) func([]*Record, [][]byte, *Env) Reply {
 		for _, it := range items {
 			e.Trees.Charge(2 + len(it.Key)/128)
 			if addScoredItem(&reply, it); e.tooLong(len(reply.Bytes)) {
-				return errorReply(ErrReplyTooLarge)
+				return ErrorReply(ErrReplyTooLarge)
 			}
 		}
 		return q.finish(reply)
@@ -220,7 +220,7 @@ func zcombineAndStore(operation zsetOperation, event string) func([]*Record, [][
 	return func(rs []*Record, args [][]byte, e *Env) Reply {
 		q := zsetQuery{operation: operation, stores: true}
 		if text := q.prepare(rs[1:], args[1+len(rs):], e); text != "" {
-			return q.finish(errorReply(text))
+			return q.finish(ErrorReply(text))
 		}
 		result := e.newCollection()
 		var value [scoreSize]byte
@@ -231,14 +231,14 @@ func zcombineAndStore(operation zsetOperation, event string) func([]*Record, [][
 		n := result.Len(byMember)
 		mirror(result, byMember, 0, n, e, insertItem)
 		rs[0].replace(kv.TypeSortedSet, result, event)
-		return q.finish(intReply(int64(n)))
+		return q.finish(IntReply(int64(n)))
 	}
 }
 
 func zintercard(rs []*Record, args [][]byte, e *Env) Reply {
 	q := zsetQuery{operation: zsetIntersection, counts: true}
 	if text := q.prepare(rs, args[1+len(rs):], e); text != "" {
-		return q.finish(errorReply(text))
+		return q.finish(ErrorReply(text))
 	}
 	var n int64
 	for range q.run {
@@ -246,5 +246,5 @@ func zintercard(rs []*Record, args [][]byte, e *Env) Reply {
 			break
 		}
 	}
-	return q.finish(intReply(n))
+	return q.finish(IntReply(n))
 }

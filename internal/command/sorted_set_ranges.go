@@ -7,15 +7,15 @@ import (
 
 // The commands that read a range of a sorted set.
 var (
-	_ = registerOnKey(Command{Name: "zrange", MinArgsForValue: 2}, zrange(rangeQuery{flexible: true}))
-	_ = registerOnKey(Command{Name: "zrevrange", MinArgsForValue: 2}, zrange(rangeQuery{reverse: true}))
-	_ = registerOnKey(Command{Name: "zrangebyscore", MinArgsForValue: 2}, zrange(rangeQuery{kind: scoreSpan}))
-	_ = registerOnKey(Command{Name: "zrevrangebyscore", MinArgsForValue: 2}, zrange(rangeQuery{kind: scoreSpan, reverse: true}))
-	_ = registerOnKey(Command{Name: "zrangebylex", MinArgsForValue: 2}, zrange(rangeQuery{kind: lexSpan}))
-	_ = registerOnKey(Command{Name: "zrevrangebylex", MinArgsForValue: 2}, zrange(rangeQuery{kind: lexSpan, reverse: true}))
-	_ = registerOnKey(Command{Name: "zcount"}, zcount(scoreSpan))
-	_ = registerOnKey(Command{Name: "zlexcount"}, zcount(lexSpan))
-	_ = registerOnKeys(Command{Name: "zrangestore"}, zrangestore)
+	_ = RegisterOnKey(Command{Name: "zrange", MinArgsForValue: 2}, zrange(rangeQuery{flexible: true}))
+	_ = RegisterOnKey(Command{Name: "zrevrange", MinArgsForValue: 2}, zrange(rangeQuery{reverse: true}))
+	_ = RegisterOnKey(Command{Name: "zrangebyscore", MinArgsForValue: 2}, zrange(rangeQuery{kind: scoreSpan}))
+	_ = RegisterOnKey(Command{Name: "zrevrangebyscore", MinArgsForValue: 2}, zrange(rangeQuery{kind: scoreSpan, reverse: true}))
+	_ = RegisterOnKey(Command{Name: "zrangebylex", MinArgsForValue: 2}, zrange(rangeQuery{kind: lexSpan}))
+	_ = RegisterOnKey(Command{Name: "zrevrangebylex", MinArgsForValue: 2}, zrange(rangeQuery{kind: lexSpan, reverse: true}))
+	_ = RegisterOnKey(Command{Name: "zcount"}, zcount(scoreSpan))
+	_ = RegisterOnKey(Command{Name: "zlexcount"}, zcount(lexSpan))
+	_ = RegisterOnKeys(Command{Name: "zrangestore"}, zrangestore)
 )
 
 // rangeQuery holds the arguments of ZRANGE and its variants.
@@ -96,11 +96,11 @@ func zrange(preset rangeQuery) keyHandler {
 	return func(r *Record, args [][]byte, e *Env) Reply {
 		q := preset
 		if text := q.parse(args); text != "" {
-			return errorReply(text)
+			return ErrorReply(text)
 		}
 		c := r.open(kv.TypeSortedSet, e)
 		if c == nil {
-			return r.lookedUp(wrongType)
+			return r.LookedUp(wrongType)
 		}
 		span := Range{Kind: newMemberList(q.withScores).Kind, Tree: byScore, Backward: q.reverse, Add: addScoredItem}
 		span.From, span.To = q.ranks(c)
@@ -115,11 +115,11 @@ func zcount(kind spanKind) keyHandler {
 	return func(r *Record, args [][]byte, e *Env) Reply {
 		s, text := parseSpan(kind, args[0], args[1])
 		if text != "" {
-			return errorReply(text)
+			return ErrorReply(text)
 		}
 		return r.readSortedSet(e, func(c *tree.Collection) Reply {
 			from, to := s.ranks(c)
-			return intReply(int64(to - from))
+			return IntReply(int64(to - from))
 		})
 	}
 }
@@ -127,14 +127,14 @@ func zcount(kind spanKind) keyHandler {
 func zrangestore(rs []*Record, args [][]byte, e *Env) Reply {
 	q := rangeQuery{flexible: true, stores: true}
 	if text := q.parse(args[2:]); text != "" {
-		return errorReply(text)
+		return ErrorReply(text)
 	}
 	source := rs[1].open(kv.TypeSortedSet, e)
 	if source == nil {
-		return rs[1].lookedUp(wrongType)
+		return rs[1].LookedUp(wrongType)
 	}
 	from, to := q.ranks(source)
-	reply := rs[1].lookedUp(intReply(int64(to - from)))
+	reply := rs[1].LookedUp(IntReply(int64(to - from)))
 	result := e.newCollection()
 	for it := range source.Items(byScore, from, to) {
 		result.Insert(byScore, result.Len(byScore), it)

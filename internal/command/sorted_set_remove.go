@@ -7,12 +7,12 @@ import (
 
 // The commands that remove members from a sorted set.
 var (
-	_ = registerOnKey(Command{Name: "zrem"}, zrem)
-	_ = registerOnKey(Command{Name: "zremrangebyrank"}, zremrange(rankSpan, "zremrangebyrank"))
-	_ = registerOnKey(Command{Name: "zremrangebyscore"}, zremrange(scoreSpan, "zremrangebyscore"))
-	_ = registerOnKey(Command{Name: "zremrangebylex"}, zremrange(lexSpan, "zremrangebylex"))
-	_ = registerOnKey(Command{Name: "zpopmin", MinArgsForValue: 2}, zpop(false))
-	_ = registerOnKey(Command{Name: "zpopmax", MinArgsForValue: 2}, zpop(true))
+	_ = RegisterOnKey(Command{Name: "zrem"}, zrem)
+	_ = RegisterOnKey(Command{Name: "zremrangebyrank"}, zremrange(rankSpan, "zremrangebyrank"))
+	_ = RegisterOnKey(Command{Name: "zremrangebyscore"}, zremrange(scoreSpan, "zremrangebyscore"))
+	_ = RegisterOnKey(Command{Name: "zremrangebylex"}, zremrange(lexSpan, "zremrangebylex"))
+	_ = RegisterOnKey(Command{Name: "zpopmin", MinArgsForValue: 2}, zpop(false))
+	_ = RegisterOnKey(Command{Name: "zpopmax", MinArgsForValue: 2}, zpop(true))
 
 	_ = registerPop(Command{Name: "zmpop", MinArgsForValue: 2, Parse: multiPopArgs("min", "max")}, popMembers)
 	_ = registerPop(Command{Name: "bzmpop", WaitsFor: kv.TypeSortedSet, Parse: multiPopArgs("min", "max")}, popMembers)
@@ -34,7 +34,7 @@ func zrem(r *Record, members [][]byte, e *Env) Reply {
 	}
 	changes.apply(c, e)
 	r.save(c, "zrem")
-	return intReply(int64(len(changes.removed)))
+	return IntReply(int64(len(changes.removed)))
 }
 
 // removeRanks removes the members with the ranks [from, to) in byScore. If those are most of the set, it
@@ -54,7 +54,7 @@ func zremrange(kind spanKind, event string) keyHandler {
 	return func(r *Record, args [][]byte, e *Env) Reply {
 		s, text := parseSpan(kind, args[0], args[1])
 		if text != "" {
-			return errorReply(text)
+			return ErrorReply(text)
 		}
 		c := r.open(kv.TypeSortedSet, e)
 		if c == nil {
@@ -63,7 +63,7 @@ func zremrange(kind spanKind, event string) keyHandler {
 		from, to := s.ranks(c)
 		removeRanks(c, from, to, e)
 		r.save(c, event)
-		return intReply(int64(to - from))
+		return IntReply(int64(to - from))
 	}
 }
 
@@ -81,7 +81,7 @@ func popScored(r *Record, highest bool, count int64, e *Env, reply Reply, add fu
 	}
 	for it := range walk(byScore, from, to) {
 		if add(&reply, it.Key[scoreSize:], it.Key); e.tooLong(len(reply.Bytes)) {
-			return errorReply(ErrReplyTooLarge)
+			return ErrorReply(ErrReplyTooLarge)
 		}
 	}
 	removeRanks(c, from, to, e)
@@ -97,19 +97,19 @@ func (r *Reply) addFlatScored(member, score []byte) {
 
 // addNestedScored appends a member and its encoded score as one element, an array.
 func (r *Reply) addNestedScored(member, score []byte) {
-	r.add(aggregateReply(Array, Reply{Kind: Bulk, Bytes: member}, scoreReply(decodeScore(score))))
+	r.Add(AggregateReply(Array, Reply{Kind: Bulk, Bytes: member}, ScoreReply(decodeScore(score))))
 }
 
 func zpop(highest bool) keyHandler {
 	return func(r *Record, args [][]byte, e *Env) Reply {
 		count, ok := int64(1), true
 		if len(args) > 1 {
-			return errorReply(ErrSyntax)
+			return ErrorReply(ErrSyntax)
 		} else if len(args) == 1 {
 			count, ok = ParseInt(args[0])
 		}
 		if !ok || count < 0 {
-			return errorReply("ERR value is out of range, must be positive")
+			return ErrorReply("ERR value is out of range, must be positive")
 		}
 		return popScored(r, highest, count, e, newMemberList(len(args) == 1), (*Reply).addFlatScored)
 	}
@@ -117,7 +117,7 @@ func zpop(highest bool) keyHandler {
 
 // popMember implements BZPOPMIN and BZPOPMAX for a key that exists.
 func popMember(r *Record, a *Args, e *Env) Reply {
-	return popScored(r, a.Flags&fromLast != 0, 1, e, aggregateReply(Array, Reply{Kind: Bulk, Bytes: a.Value}), (*Reply).addFlatScored)
+	return popScored(r, a.Flags&fromLast != 0, 1, e, AggregateReply(Array, Reply{Kind: Bulk, Bytes: a.Value}), (*Reply).addFlatScored)
 }
 
 // popMembers implements ZMPOP and BZMPOP for a key that exists.

@@ -11,15 +11,15 @@ import (
 
 // The commands on single members of a sorted set. See sorted_set_format.go for its items.
 var (
-	_ = registerOnKey(Command{Name: "zadd", Differs: "a score of -0 is stored as 0."}, zaddOptions{}.run)
-	_ = registerOnKey(Command{Name: "zincrby"}, zaddOptions{incr: true}.run)
-	_ = registerOnKey(Command{Name: "zcard"}, reading(kv.TypeSortedSet, countMembers))
-	_ = registerOnKey(Command{Name: "zscore"}, reading(kv.TypeSortedSet, zscore))
-	_ = registerOnKey(Command{Name: "zmscore"}, reading(kv.TypeSortedSet, zmscore))
-	_ = registerOnKey(Command{Name: "zrank"}, zrank("zrank", false))
-	_ = registerOnKey(Command{Name: "zrevrank"}, zrank("zrevrank", true))
-	_ = registerOnKey(Command{Name: "zrandmember", MinArgsForValue: 2}, zrandmember)
-	_ = registerOnKey(Command{Name: "zscan", Differs: "also supports the option NOSCORES of Valkey 8.", MinArgsForValue: 2}, zscan)
+	_ = RegisterOnKey(Command{Name: "zadd", Differs: "a score of -0 is stored as 0."}, zaddOptions{}.run)
+	_ = RegisterOnKey(Command{Name: "zincrby"}, zaddOptions{incr: true}.run)
+	_ = RegisterOnKey(Command{Name: "zcard"}, reading(kv.TypeSortedSet, countMembers))
+	_ = RegisterOnKey(Command{Name: "zscore"}, reading(kv.TypeSortedSet, zscore))
+	_ = RegisterOnKey(Command{Name: "zmscore"}, reading(kv.TypeSortedSet, zmscore))
+	_ = RegisterOnKey(Command{Name: "zrank"}, zrank("zrank", false))
+	_ = RegisterOnKey(Command{Name: "zrevrank"}, zrank("zrevrank", true))
+	_ = RegisterOnKey(Command{Name: "zrandmember", MinArgsForValue: 2}, zrandmember)
+	_ = RegisterOnKey(Command{Name: "zscan", Differs: "also supports the option NOSCORES of Valkey 8.", MinArgsForValue: 2}, zscan)
 )
 
 // addMemberAndScore appends an item of byMember as two bulk strings.
@@ -48,7 +48,7 @@ func (o *zaddOptions) parse(args [][]byte, e *Env) (pairs [][]byte, text string)
 		return nil, "ERR INCR option supports a single increment-element pair"
 	}
 	for i := 0; i < len(args); i += 2 {
-		if _, ok := parseScore(args[i]); !ok {
+		if _, ok := ParseScore(args[i]); !ok {
 			return nil, ErrNotFloat
 		}
 		if int64(len(args[i+1])) > e.MaxValue {
@@ -111,7 +111,7 @@ func (o *zaddOptions) setScore(c *tree.Collection, member []byte, score float64,
 func (o zaddOptions) run(r *Record, args [][]byte, e *Env) Reply {
 	pairs, text := o.parse(args, e)
 	if text != "" {
-		return errorReply(text)
+		return ErrorReply(text)
 	}
 	c := r.open(kv.TypeSortedSet, e)
 	if c == nil {
@@ -121,38 +121,38 @@ func (o zaddOptions) run(r *Record, args [][]byte, e *Env) Reply {
 	var score float64
 	var ok bool
 	for i := range inTreeOrder(pairs[1:], 2, e) {
-		score, _ = parseScore(pairs[i])
+		score, _ = ParseScore(pairs[i])
 		score, ok = o.setScore(c, pairs[i+1], score, &changes)
 	}
 	changes.apply(c, e)
 	if !o.incr {
 		r.save(c, "zadd")
 		if o.ch {
-			return intReply(int64(len(changes.added)))
+			return IntReply(int64(len(changes.added)))
 		}
-		return intReply(int64(len(changes.added) - len(changes.removed)))
+		return IntReply(int64(len(changes.added) - len(changes.removed)))
 	}
 	switch r.save(c, "zincr"); {
 	case math.IsNaN(score):
-		return errorReply("ERR resulting score is not a number (NaN)")
+		return ErrorReply("ERR resulting score is not a number (NaN)")
 	case !ok:
 		return Reply{Kind: Nil}
 	}
-	return scoreReply(score)
+	return ScoreReply(score)
 }
 
 // readSortedSet returns the reply of a command that reads the sorted set, and counts the lookup.
 func (r *Record) readSortedSet(e *Env, read func(*tree.Collection) Reply) Reply {
 	c := r.open(kv.TypeSortedSet, e)
 	if c == nil {
-		return r.lookedUp(wrongType)
+		return r.LookedUp(wrongType)
 	}
-	return r.lookedUp(read(c))
+	return r.LookedUp(read(c))
 }
 
 func zscore(c *tree.Collection, args [][]byte, _ *Env) Reply {
 	if _, score, found := c.Find(byMember, hashedKey(args[0])); found {
-		return scoreReply(decodeScore(score))
+		return ScoreReply(decodeScore(score))
 	}
 	return Reply{Kind: Nil}
 }
@@ -160,7 +160,7 @@ func zscore(c *tree.Collection, args [][]byte, _ *Env) Reply {
 func zmscore(c *tree.Collection, members [][]byte, e *Env) Reply {
 	reply := Reply{Kind: Array}
 	for i := range members {
-		reply.add(zscore(c, members[i:], e))
+		reply.Add(zscore(c, members[i:], e))
 	}
 	return reply
 }
@@ -169,9 +169,9 @@ func zrank(name string, reverse bool) keyHandler {
 	return func(r *Record, args [][]byte, e *Env) Reply {
 		withScore := len(args) > 1
 		if len(args) > 2 {
-			return errorReply(ArityError(name))
+			return ErrorReply(ArityError(name))
 		} else if withScore && !EqualFold(args[1], "withscore") {
-			return errorReply(ErrSyntax)
+			return ErrorReply(ErrSyntax)
 		}
 		return r.readSortedSet(e, func(c *tree.Collection) Reply {
 			_, stored, found := c.Find(byMember, hashedKey(args[0]))
@@ -186,9 +186,9 @@ func zrank(name string, reverse bool) keyHandler {
 				rank = c.Len(byScore) - 1 - rank
 			}
 			if withScore {
-				return aggregateReply(Array, intReply(int64(rank)), scoreReply(score))
+				return AggregateReply(Array, IntReply(int64(rank)), ScoreReply(score))
 			}
-			return intReply(int64(rank))
+			return IntReply(int64(rank))
 		})
 	}
 }
@@ -212,18 +212,18 @@ func zrandmember(r *Record, args [][]byte, e *Env) Reply {
 	if len(args) == 0 {
 		return r.readSortedSet(e, func(c *tree.Collection) Reply {
 			for it := range randomItems(c, 1, e) {
-				return bulkReply(string(memberOf(it.Key)))
+				return BulkReply(string(memberOf(it.Key)))
 			}
 			return Reply{Kind: Nil}
 		})
 	}
 	count, withScores, text := parseRandomArgs(args, "withscores")
 	if text != "" {
-		return errorReply(text)
+		return ErrorReply(text)
 	}
 	return r.readSortedSet(e, func(c *tree.Collection) Reply {
 		if repeatsTooOften(c, count) {
-			return errorReply(ErrReplyTooLarge)
+			return ErrorReply(ErrReplyTooLarge)
 		}
 		return e.replyItems(newMemberList(withScores).Kind, randomItems(c, count, e), func(reply *Reply, it tree.Item) {
 			reply.addScored(memberOf(it.Key), it.Value)

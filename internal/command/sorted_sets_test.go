@@ -55,7 +55,7 @@ func TestScoreText(t *testing.T) {
 		"": "", " 1": "", "1 ": "", "nan": "", "1e999": "", "1e-999": "", "1_0": "", "0x": "", "1\x00": "", "İnf": "",
 	} {
 		got := ""
-		if score, ok := parseScore([]byte(text)); ok {
+		if score, ok := ParseScore([]byte(text)); ok {
 			got = string(appendScore(nil, score))
 		}
 		if got != want {

@@ -32,7 +32,7 @@ func parseStamp(_ *Command, argv [][]byte, a *Args) string {
 
 func stamp(r *Record, a *Args, e *Env) Reply {
 	if !r.Live {
-		return bulkReply("")
+		return BulkReply("")
 	}
 	var sum, partial uint64
 	var fields []byte

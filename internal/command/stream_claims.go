@@ -46,7 +46,7 @@ func (c *streamClaim) isIdle(s stream, p pendingEntry) bool {
 // take gives a pending entry to the consumer, and adds it to the reply.
 func (c *streamClaim) take(g *consumerGroup, p pendingEntry, entry tree.Item) {
 	if c.justID {
-		c.claimed.add(p.id.reply())
+		c.claimed.Add(p.id.reply())
 	} else {
 		addEntry(&c.claimed, entry)
 		p.deliveries = saturatingAdd(p.deliveries, 1)
@@ -97,7 +97,7 @@ func (c *streamClaim) parseOptions(args [][]byte) string {
 func xclaim(r *Record, args [][]byte, e *Env) Reply {
 	g, failure := r.openGroup(args, e)
 	if failure != "" {
-		return errorReply(failure)
+		return ErrorReply(failure)
 	}
 	c, failure := newStreamClaim("XCLAIM", args, e)
 	ids, _ := parseStreamIDs(args[4:])
@@ -105,7 +105,7 @@ func xclaim(r *Record, args [][]byte, e *Env) Reply {
 		failure = c.parseOptions(args[4+len(ids):])
 	}
 	if failure != "" {
-		return errorReply(failure)
+		return ErrorReply(failure)
 	}
 	if g.s.MarkDraining(); g.delivered.before(c.lastID) {
 		g.skipTo(c.lastID)
@@ -122,7 +122,7 @@ func xclaim(r *Record, args [][]byte, e *Env) Reply {
 			c.take(&g, pendingEntry{id: id, deliveries: 1}, entry)
 		}
 		if e.tooLong(len(c.claimed.Bytes)) {
-			return errorReply(ErrReplyTooLarge)
+			return ErrorReply(ErrReplyTooLarge)
 		}
 	}
 	if c.claimed.N > 0 && (c.force || c.deliveredAt < c.now) {
@@ -169,12 +169,12 @@ func xautoclaim(r *Record, args [][]byte, e *Env) Reply {
 		g, failure = r.openGroup(args, e)
 	}
 	if failure != "" {
-		return errorReply(failure)
+		return ErrorReply(failure)
 	}
 	g.s.MarkDraining()
 	cursor, deleted := c.scan(&g, start, count)
 	r.saveStreamState(g.s, g.touchConsumer(c.consumer, c.now, c.claimed.N > 0))
-	return aggregateReply(Array, cursor.reply(), c.claimed, deleted)
+	return AggregateReply(Array, cursor.reply(), c.claimed, deleted)
 }
 
 // scan claims up to count idle entries from start on. It removes those that the stream no longer has, and
@@ -192,7 +192,7 @@ func (c *streamClaim) scan(g *consumerGroup, start streamID, count int64) (curso
 			return p.id, deleted
 		case !exists:
 			g.removePending(p.id)
-			deleted.add(p.id.reply())
+			deleted.Add(p.id.reply())
 			end--
 			continue
 		case c.isIdle(g.s, p):

@@ -53,8 +53,8 @@ func (r *Record) saveStream(s stream, event string) {
 		return
 	}
 	drains := s.Draining() && (r.Writes == 0 || r.Growth == kv.Drains)
-	r.addEvent(event)
-	if r.putCollection(kv.TypeStream, s.Collection); drains {
+	r.AddEvent(event)
+	if r.PutCollection(kv.TypeStream, s.Collection); drains {
 		r.Growth = kv.Drains
 	}
 }
@@ -267,14 +267,14 @@ func entryFields(value []byte) iter.Seq[[]byte] {
 
 // entryReply returns an entry as clients see it: the ID, and an array of fields and values.
 func entryReply(it tree.Item) Reply {
-	fields := Reply{Kind: Array, Bytes: make([]byte, 0, len(it.Value)+4*replyHeaderSize)}
+	fields := Reply{Kind: Array, Bytes: make([]byte, 0, len(it.Value)+4*ReplyHeaderSize)}
 	for f := range entryFields(it.Value) {
 		fields.addBulk(f)
 	}
-	entry := Reply{Kind: Array, Bytes: make([]byte, 0, len(fields.Bytes)+4*replyHeaderSize)}
-	entry.add(idOfKey(it.Key).reply())
-	entry.add(fields)
+	entry := Reply{Kind: Array, Bytes: make([]byte, 0, len(fields.Bytes)+4*ReplyHeaderSize)}
+	entry.Add(idOfKey(it.Key).reply())
+	entry.Add(fields)
 	return entry
 }
 
-func addEntry(reply *Reply, it tree.Item) { reply.add(entryReply(it)) }
+func addEntry(reply *Reply, it tree.Item) { reply.Add(entryReply(it)) }

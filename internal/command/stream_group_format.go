@@ -256,12 +256,12 @@ func (g *consumerGroup) lag(p *streamPositions) Reply {
 	read := g.entriesRead
 	switch {
 	case p.length == 0:
-		return intReply(0)
+		return IntReply(0)
 	case read == unknownEntriesRead, !p.isCompleteAfter(g.delivered), read > p.added: // a dump may have any counter
 		read = p.estimate(g.delivered)
 	}
 	if read == unknownEntriesRead {
 		return Reply{Kind: Nil}
 	}
-	return intReply(p.added - read)
+	return IntReply(p.added - read)
 }

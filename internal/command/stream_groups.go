@@ -41,7 +41,7 @@ func subcommandSyntax(parent string, subcommand []byte) string {
 
 // countingLookup makes a handler count as a keyspace hit or miss.
 func countingLookup(handler func(*Record, [][]byte, *Env) Reply) func(*Record, [][]byte, *Env) Reply {
-	return func(r *Record, args [][]byte, e *Env) Reply { return r.lookedUp(handler(r, args, e)) }
+	return func(r *Record, args [][]byte, e *Env) Reply { return r.LookedUp(handler(r, args, e)) }
 }
 
 // openGroup returns the group of a command whose arguments begin with the key and the group.
@@ -90,15 +90,15 @@ func onGroup(handler func(r *Record, g *consumerGroup, args [][]byte, e *Env) Re
 		s, ok := r.openStream(e)
 		switch {
 		case failure != "":
-			return errorReply(failure)
+			return ErrorReply(failure)
 		case !ok:
 			return wrongType
 		case !r.Live:
-			return errorReply(errGroupNeedsKey)
+			return ErrorReply(errGroupNeedsKey)
 		}
 		g, found := s.findGroup(args[2])
 		if !found {
-			return errorReply(noGroupInKey(args[1], args[2]))
+			return ErrorReply(noGroupInKey(args[1], args[2]))
 		}
 		return handler(r, &g, args, e)
 	}
@@ -119,22 +119,22 @@ func xgroupCreate(r *Record, args [][]byte, e *Env) Reply {
 	s, ok := r.openStream(e)
 	switch {
 	case failure != "":
-		return errorReply(failure)
+		return ErrorReply(failure)
 	case !ok:
 		return wrongType
 	case !r.Live && !o.makesStream:
-		return errorReply(errGroupNeedsKey)
+		return ErrorReply(errGroupNeedsKey)
 	case len(args) > 7:
-		return errorReply(subcommandSyntax("xgroup", args[0]))
+		return ErrorReply(subcommandSyntax("xgroup", args[0]))
 	case len(args[2]) > maxGroupName:
-		return errorReply(errGroupName)
+		return ErrorReply(errGroupName)
 	}
 	g, exists := s.findGroup(args[2])
 	switch {
 	case !g.moveTo(args[3], parseStreamID):
-		return errorReply(errStreamID)
+		return ErrorReply(errStreamID)
 	case exists:
-		return errorReply("BUSYGROUP Consumer Group name already exists")
+		return ErrorReply("BUSYGROUP Consumer Group name already exists")
 	}
 	s.create()
 	g.entriesRead = min(o.entriesRead, s.readHeader().added)
@@ -149,9 +149,9 @@ func xgroupCreate(r *Record, args [][]byte, e *Env) Reply {
 func xgroupSetID(r *Record, g *consumerGroup, args [][]byte, _ *Env) Reply {
 	switch {
 	case len(args) > 6:
-		return errorReply(subcommandSyntax("xgroup", args[0]))
+		return ErrorReply(subcommandSyntax("xgroup", args[0]))
 	case !g.moveTo(args[3], parseIDOrEdge):
-		return errorReply(errStreamID)
+		return ErrorReply(errStreamID)
 	}
 	o, _ := parseGroupOptions(args)
 	g.s.MarkDraining()
@@ -167,7 +167,7 @@ func xgroupDestroy(r *Record, args [][]byte, e *Env) Reply {
 	case !ok:
 		return wrongType
 	case !r.Live:
-		return errorReply(errGroupNeedsKey)
+		return ErrorReply(errGroupNeedsKey)
 	}
 	g, found := s.findGroup(args[2])
 	if found {
@@ -176,18 +176,18 @@ func xgroupDestroy(r *Record, args [][]byte, e *Env) Reply {
 		r.Regrouped = true
 		r.saveStreamState(s, "xgroup-destroy")
 	}
-	return intReply(BoolToInt(found))
+	return IntReply(BoolToInt(found))
 }
 
 func xgroupCreateConsumer(r *Record, g *consumerGroup, args [][]byte, e *Env) Reply {
 	if len(args[3]) > maxGroupName {
-		return errorReply(errGroupName)
+		return ErrorReply(errGroupName)
 	}
 	_, found := g.findConsumer(args[3])
 	if !found {
 		r.saveStreamState(g.s, g.touchConsumer(args[3], e.wallMillis(), false))
 	}
-	return intReply(BoolToInt(!found))
+	return IntReply(BoolToInt(!found))
 }
 
 func xgroupDelConsumer(r *Record, g *consumerGroup, args [][]byte, _ *Env) Reply {
@@ -202,7 +202,7 @@ func xgroupDelConsumer(r *Record, g *consumerGroup, args [][]byte, _ *Env) Reply
 	}
 	g.s.removePrefix(key)
 	r.saveStreamState(g.s, "xgroup-delconsumer")
-	return intReply(pending)
+	return IntReply(pending)
 }
 
 func xack(r *Record, args [][]byte, e *Env) Reply {
@@ -212,9 +212,9 @@ func xack(r *Record, args [][]byte, e *Env) Reply {
 	case failure == ErrWrongType:
 		return wrongType
 	case failure != "":
-		return intReply(0)
+		return IntReply(0)
 	case !valid:
-		return errorReply(errStreamID)
+		return ErrorReply(errStreamID)
 	}
 	g.s.MarkDraining()
 	var n int64
@@ -222,7 +222,7 @@ func xack(r *Record, args [][]byte, e *Env) Reply {
 		n += BoolToInt(g.removePending(id))
 	}
 	r.saveStreamState(g.s, "")
-	return intReply(n)
+	return IntReply(n)
 }
 
 // pendingQuery holds the arguments of XPENDING's long form.
@@ -257,13 +257,13 @@ func xpending(r *Record, args [][]byte, e *Env) Reply {
 	var q pendingQuery
 	if len(args) > 2 {
 		if failure := q.parse(args[2:]); failure != "" {
-			return errorReply(failure)
+			return ErrorReply(failure)
 		}
 	}
 	g, failure := r.openGroup(args, e)
 	switch {
 	case failure != "":
-		return errorReply(failure)
+		return ErrorReply(failure)
 	case len(args) == 2:
 		return g.summarizePending()
 	case q.count <= 0:
@@ -275,7 +275,7 @@ func xpending(r *Record, args [][]byte, e *Env) Reply {
 	}
 	for p := range entries {
 		if idle := g.s.idleMillis(p, now); idle >= q.minIdle || g.s.isReleased(p) {
-			reply.add(aggregateReply(Array, p.id.reply(), Reply{Kind: Bulk, Bytes: p.consumer}, intReply(idle), intReply(p.deliveries)))
+			reply.Add(AggregateReply(Array, p.id.reply(), Reply{Kind: Bulk, Bytes: p.consumer}, IntReply(idle), IntReply(p.deliveries)))
 		}
 		if reply.N == q.count || e.tooLong(len(reply.Bytes)) {
 			break
@@ -287,7 +287,7 @@ func xpending(r *Record, args [][]byte, e *Env) Reply {
 // limitReply returns an aggregate reply, or the error if it is too long.
 func (e *Env) limitReply(reply Reply) Reply {
 	if e.tooLong(len(reply.Bytes)) {
-		return errorReply(ErrReplyTooLarge)
+		return ErrorReply(ErrReplyTooLarge)
 	}
 	return reply
 }
@@ -296,12 +296,12 @@ func (e *Env) limitReply(reply Reply) Reply {
 func (g *consumerGroup) summarizePending() Reply {
 	from, to := g.s.idRanks(stateTree, g.pendingPrefix(), streamID{}, maxStreamID)
 	if from == to {
-		return aggregateReply(Array, intReply(0), Reply{Kind: Nil}, Reply{Kind: Nil}, Reply{Kind: NilArray})
+		return AggregateReply(Array, IntReply(0), Reply{Kind: Nil}, Reply{Kind: Nil}, Reply{Kind: NilArray})
 	}
 	consumers := Reply{Kind: Array}
 	for name := range g.consumers() {
 		if n := g.s.countIDs(g.consumerKey(name)); n > 0 {
-			consumers.add(aggregateReply(Array, Reply{Kind: Bulk, Bytes: name}, bulkReply(strconv.FormatInt(n, 10))))
+			consumers.Add(AggregateReply(Array, Reply{Kind: Bulk, Bytes: name}, BulkReply(strconv.FormatInt(n, 10))))
 		}
 		if g.s.e.tooLong(len(consumers.Bytes)) {
 			break
@@ -309,5 +309,5 @@ func (g *consumerGroup) summarizePending() Reply {
 	}
 	first, _ := g.s.At(stateTree, from)
 	last, _ := g.s.At(stateTree, to-1)
-	return g.s.e.limitReply(aggregateReply(Array, intReply(int64(to-from)), idOfKey(first.Key).reply(), idOfKey(last.Key).reply(), consumers))
+	return g.s.e.limitReply(AggregateReply(Array, IntReply(int64(to-from)), idOfKey(first.Key).reply(), idOfKey(last.Key).reply(), consumers))
 }

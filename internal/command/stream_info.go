@@ -23,7 +23,7 @@ func onExistingStream(handler func(s stream, args [][]byte, e *Env) Reply) func(
 		case !ok:
 			return wrongType
 		case !r.Live:
-			return errorReply(errNoSuchStream)
+			return ErrorReply(errNoSuchStream)
 		}
 		return e.limitReply(handler(s, args, e))
 	})
@@ -31,8 +31,8 @@ func onExistingStream(handler func(s stream, args [][]byte, e *Env) Reply) func(
 
 // addNamed appends a name and its value to a Map.
 func (r *Reply) addNamed(name string, value Reply) {
-	r.add(bulkReply(name))
-	r.add(value)
+	r.Add(BulkReply(name))
+	r.Add(value)
 }
 
 // describeNames returns an Array with a Map for each group or consumer: its name, and what describe adds.
@@ -42,7 +42,7 @@ func (s stream) describeNames(names iter.Seq2[[]byte, varints], describe func(in
 		info := Reply{Kind: Map}
 		info.addNamed("name", Reply{Kind: Bulk, Bytes: name})
 		describe(&info, name, v)
-		if all.add(info); s.e.tooLong(len(all.Bytes)) {
+		if all.Add(info); s.e.tooLong(len(all.Bytes)) {
 			break
 		}
 	}
@@ -52,16 +52,16 @@ func (s stream) describeNames(names iter.Seq2[[]byte, varints], describe func(in
 func xinfoConsumers(s stream, args [][]byte, e *Env) Reply {
 	g, found := s.findGroup(args[2])
 	if !found {
-		return errorReply(noGroupInKey(args[1], args[2]))
+		return ErrorReply(noGroupInKey(args[1], args[2]))
 	}
 	return s.describeNames(g.consumers(), func(info *Reply, name []byte, v varints) {
 		c, inactive := decodeConsumer(name, v), int64(neverActive)
 		if c.active != neverActive {
 			inactive = max(0, e.wallMillis()-c.active)
 		}
-		info.addNamed("pending", intReply(s.countIDs(g.consumerKey(name))))
-		info.addNamed("idle", intReply(max(0, e.wallMillis()-c.seen)))
-		info.addNamed("inactive", intReply(inactive))
+		info.addNamed("pending", IntReply(s.countIDs(g.consumerKey(name))))
+		info.addNamed("idle", IntReply(max(0, e.wallMillis()-c.seen)))
+		info.addNamed("inactive", IntReply(inactive))
 	})
 }
 
@@ -69,14 +69,14 @@ func xinfoGroups(s stream, _ [][]byte, _ *Env) Reply {
 	positions := s.positions()
 	return s.describeNames(s.names(groupsPrefix), func(info *Reply, name []byte, v varints) {
 		g := s.decodeGroup(name, v)
-		info.addNamed("consumers", intReply(g.countConsumers()))
-		info.addNamed("pending", intReply(s.countIDs(g.pendingPrefix())))
+		info.addNamed("consumers", IntReply(g.countConsumers()))
+		info.addNamed("pending", IntReply(s.countIDs(g.pendingPrefix())))
 		g.describeProgress(info, &positions)
 	})
 }
 
 func (g *consumerGroup) describeProgress(info *Reply, p *streamPositions) {
-	read := intReply(g.entriesRead)
+	read := IntReply(g.entriesRead)
 	if g.entriesRead == unknownEntriesRead {
 		read = Reply{Kind: Nil}
 	}
@@ -108,23 +108,23 @@ func parseFull(args [][]byte) (count int64, failure string) {
 func xinfoStream(s stream, args [][]byte, _ *Env) Reply {
 	p, info := s.positions(), Reply{Kind: Map}
 	blocks := (p.length + blockEntries - 1) / blockEntries
-	info.addNamed("length", intReply(p.length))
-	info.addNamed("radix-tree-keys", intReply(blocks))
-	info.addNamed("radix-tree-nodes", intReply(blocks+1))
+	info.addNamed("length", IntReply(p.length))
+	info.addNamed("radix-tree-keys", IntReply(blocks))
+	info.addNamed("radix-tree-nodes", IntReply(blocks+1))
 	info.addNamed("last-generated-id", p.lastID.reply())
 	info.addNamed("max-deleted-entry-id", p.maxDeleted.reply())
-	info.addNamed("entries-added", intReply(p.added))
+	info.addNamed("entries-added", IntReply(p.added))
 	info.addNamed("recorded-first-entry-id", p.firstID.reply())
 	s.describeProducers(&info)
 	if len(args) == 2 {
-		info.addNamed("groups", intReply(s.countNames(groupsPrefix)))
+		info.addNamed("groups", IntReply(s.countNames(groupsPrefix)))
 		info.addNamed("first-entry", s.entryAt(0))
 		info.addNamed("last-entry", s.entryAt(s.Len(entryTree)-1))
 		return info
 	}
 	count, failure := parseFull(args)
 	if failure != "" {
-		return errorReply(failure)
+		return ErrorReply(failure)
 	}
 	entries := Range{Kind: Array, To: s.Len(entryTree), Add: addEntry}
 	info.addNamed("entries", entries.Read(s.Collection, 0, int(min(count, p.length)), s.e.tooLong))
@@ -145,16 +145,16 @@ func (s stream) entryAt(rank int) Reply {
 
 // describeMembers adds the group's consumers, and the first count pending entries of the group and of each.
 func (g *consumerGroup) describeMembers(info *Reply, count int64) {
-	info.addNamed("pel-count", intReply(g.s.countIDs(g.pendingPrefix())))
+	info.addNamed("pel-count", IntReply(g.s.countIDs(g.pendingPrefix())))
 	if released := g.countReleased(); released > 0 { // see describeProducers
-		info.addNamed("nacked-count", intReply(released))
+		info.addNamed("nacked-count", IntReply(released))
 	}
 	info.addNamed("pending", g.s.describePending(g.pendingBetween(streamID{}, maxStreamID), count, true))
 	info.addNamed("consumers", g.s.describeNames(g.consumers(), func(info *Reply, name []byte, v varints) {
 		c := decodeConsumer(name, v)
-		info.addNamed("seen-time", intReply(c.seen))
-		info.addNamed("active-time", intReply(c.active))
-		info.addNamed("pel-count", intReply(g.s.countIDs(g.consumerKey(name))))
+		info.addNamed("seen-time", IntReply(c.seen))
+		info.addNamed("active-time", IntReply(c.active))
+		info.addNamed("pel-count", IntReply(g.s.countIDs(g.consumerKey(name))))
 		info.addNamed("pending", g.s.describePending(g.ownedBetween(name, streamID{}, maxStreamID), count, false))
 	}))
 }
@@ -162,13 +162,13 @@ func (g *consumerGroup) describeMembers(info *Reply, count int64) {
 func (s stream) describePending(entries iter.Seq[pendingEntry], count int64, withConsumer bool) Reply {
 	all := Reply{Kind: Array}
 	for p := range entries {
-		one := aggregateReply(Array, p.id.reply())
+		one := AggregateReply(Array, p.id.reply())
 		if withConsumer {
 			one.addBulk(p.consumer)
 		}
-		one.add(intReply(p.deliveredAt))
-		one.add(intReply(p.deliveries))
-		if all.add(one); all.N == count || s.e.tooLong(len(all.Bytes)) {
+		one.Add(IntReply(p.deliveredAt))
+		one.Add(IntReply(p.deliveries))
+		if all.Add(one); all.N == count || s.e.tooLong(len(all.Bytes)) {
 			break
 		}
 	}

@@ -124,9 +124,9 @@ func xcfgset(r *Record, args [][]byte, e *Env) Reply {
 	case !ok:
 		return wrongType
 	case !r.Live:
-		return errorReply(errNoSuchStream)
+		return ErrorReply(errNoSuchStream)
 	case failure != "":
-		return errorReply(failure)
+		return ErrorReply(failure)
 	case e.Level < kv.LevelSites:
 		return Reply{Kind: OK}
 	}
@@ -149,24 +149,24 @@ func xidmprecord(r *Record, args [][]byte, e *Env) Reply {
 	case !ok:
 		return wrongType
 	case !r.Live:
-		return errorReply(errNoSuchStream)
+		return ErrorReply(errNoSuchStream)
 	case !valid:
-		return errorReply(errStreamID)
+		return ErrorReply(errStreamID)
 	case len(producer) == 0:
-		return errorReply("ERR producer ID must be non-empty")
+		return ErrorReply("ERR producer ID must be non-empty")
 	case len(message) == 0:
-		return errorReply("ERR idempotent ID must be non-empty")
+		return ErrorReply("ERR idempotent ID must be non-empty")
 	case max(len(producer), len(message)) > maxGroupName:
-		return errorReply(errPairName)
+		return ErrorReply(errPairName)
 	case id.isZero() || s.readHeader().lastID.before(id):
-		return errorReply("ERR No such message in stream")
+		return ErrorReply("ERR No such message in stream")
 	}
 	old, found := s.findPair(producer, message)
 	switch {
 	case e.Level < kv.LevelSites, found && old.id == id:
 		return Reply{Kind: OK}
 	case found && id.before(old.id):
-		return errorReply("ERR IID already exists for this producer with a different stream ID")
+		return ErrorReply("ERR IID already exists for this producer with a different stream ID")
 	}
 	s.loadPair(producer, message, id)
 	s.addToPairCounters(pairCounters{added: 1})
@@ -191,10 +191,10 @@ func (s stream) describeProducers(info *Reply) {
 	retention := s.readRetention()
 	counters := s.readPairCounters()
 	from, to := s.prefixRanks(pairsByAgePrefix)
-	info.addNamed("idmp-duration", intReply(retention.Seconds))
-	info.addNamed("idmp-maxsize", intReply(retention.Pairs))
-	info.addNamed("pids-tracked", intReply(s.countNames(pairsByAgePrefix)))
-	info.addNamed("iids-tracked", intReply(int64(to-from)))
-	info.addNamed("iids-added", intReply(counters.added))
-	info.addNamed("iids-duplicates", intReply(counters.duplicates))
+	info.addNamed("idmp-duration", IntReply(retention.Seconds))
+	info.addNamed("idmp-maxsize", IntReply(retention.Pairs))
+	info.addNamed("pids-tracked", IntReply(s.countNames(pairsByAgePrefix)))
+	info.addNamed("iids-tracked", IntReply(int64(to-from)))
+	info.addNamed("iids-added", IntReply(counters.added))
+	info.addNamed("iids-duplicates", IntReply(counters.duplicates))
 }

@@ -34,7 +34,7 @@ func registerStreamRead(name string) *Command {
 		read.parse(name)
 		reply := read.run(rs, e)
 		for _, r := range rs {
-			reply = r.lookedUp(reply)
+			reply = r.LookedUp(reply)
 		}
 		return reply
 	}
@@ -47,7 +47,7 @@ func registerStreamRead(name string) *Command {
 				return failure
 			}
 			a.N = read.timeout
-			return packArgs(c, argv, a)
+			return PackArgs(c, argv, a)
 		},
 	})
 }
@@ -179,7 +179,7 @@ func (o *streamRead) run(rs []*Record, e *Env) Reply {
 		e.Trees.CloseAll()
 		var failure string
 		if after[i], failure = o.startOf(i, r, e); failure != "" {
-			return errorReply(failure)
+			return ErrorReply(failure)
 		}
 	}
 	reply := Reply{Kind: Keyed}
@@ -200,7 +200,7 @@ func (o *streamRead) run(rs []*Record, e *Env) Reply {
 		}
 		if entries.N > 0 || history {
 			reply.addBulk(o.keys[i])
-			reply.add(entries)
+			reply.Add(entries)
 		}
 	}
 	if reply.N > 0 {
@@ -252,7 +252,7 @@ func (o *streamRead) resolvedArgs(after []streamID) []byte {
 		argv = append(argv, id.text())
 	}
 	var a Args
-	packArgs(nil, argv, &a)
+	PackArgs(nil, argv, &a)
 	return a.Value
 }
 
@@ -276,7 +276,7 @@ func (o *streamRead) add(entries *Reply, entry Reply) bool {
 		return false
 	}
 	o.bytes += len(entry.Bytes)
-	entries.add(entry)
+	entries.Add(entry)
 	return true
 }
 
@@ -335,7 +335,7 @@ func (o *streamRead) deliverNew(g *consumerGroup, entries *Reply, now int64) {
 func (o *streamRead) deliverAgain(g *consumerGroup, after streamID, entries *Reply, now int64) {
 	first, _ := after.next()
 	for _, id := range g.s.firstIDs(g.consumerKey(o.consumer), first, o.limit()) {
-		entry := aggregateReply(Array, id.reply(), Reply{Kind: NilArray})
+		entry := AggregateReply(Array, id.reply(), Reply{Kind: NilArray})
 		it, exists := g.s.findEntry(id)
 		if exists {
 			entry = entryReply(it)
@@ -352,8 +352,8 @@ func (o *streamRead) deliverAgain(g *consumerGroup, after streamID, entries *Rep
 
 // addDeliveryHistory adds the fields that CLAIM reports for an entry, as they were before this delivery.
 func addDeliveryHistory(entry *Reply, idleMillis, deliveries int64) {
-	entry.add(intReply(idleMillis))
-	entry.add(intReply(deliveries))
+	entry.Add(IntReply(idleMillis))
+	entry.Add(IntReply(deliveries))
 }
 
 // deliverIdle claims the entries that have been idle for long enough, and reports whether all have fitted into

@@ -105,7 +105,7 @@ func (d *deletion) run(r *Record, s stream, ifAbsent int64) Reply {
 		if result == entryDeleted && !s.deleteEntry(d.ids[i], &h) {
 			result = ifAbsent
 		}
-		reply.add(intReply(result))
+		reply.Add(IntReply(result))
 	}
 	if s.Len(entryTree) < before {
 		s.writeHeader(h)
@@ -123,7 +123,7 @@ func xdelex(r *Record, args [][]byte, e *Env) Reply {
 	}
 	var d deletion
 	if failure := d.parse(args[1:], r.Live); failure != "" {
-		return errorReply(failure)
+		return ErrorReply(failure)
 	}
 	s.MarkDraining()
 	for i := range d.ids {
@@ -140,7 +140,7 @@ func xackdel(r *Record, args [][]byte, e *Env) Reply {
 	var d deletion
 	g, found := s.findGroup(args[1])
 	if failure := d.parse(args[2:], found); failure != "" {
-		return errorReply(failure)
+		return ErrorReply(failure)
 	}
 	s.MarkDraining()
 	for i, id := range d.ids {

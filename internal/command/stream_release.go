@@ -91,7 +91,7 @@ func xnack(r *Record, args [][]byte, e *Env) Reply {
 		failure = o.parse(args[2:])
 	}
 	if failure != "" {
-		return errorReply(failure)
+		return ErrorReply(failure)
 	}
 	g.s.MarkDraining()
 	var released int64
@@ -107,7 +107,7 @@ func xnack(r *Record, args [][]byte, e *Env) Reply {
 		}
 	}
 	r.saveStreamState(g.s, "")
-	return intReply(released)
+	return IntReply(released)
 }
 
 // isReleased reports whether an entry has no owner. Any minimum idle time lets a consumer claim it.

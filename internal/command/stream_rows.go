@@ -251,14 +251,14 @@ func xload(r *Record, args [][]byte, e *Env) Reply {
 	for args = args[2:]; len(args) > 0; {
 		n, ok := ParseInt(args[0])
 		if !ok || n < 0 || n >= int64(len(args)) {
-			return errorReply(ErrSyntax)
+			return ErrorReply(ErrSyntax)
 		}
 		row := args[1 : 1+n]
 		if int64(entrySize(row)) > e.MaxValue+4*entrySlack {
-			return errorReply(ErrTooLong)
+			return ErrorReply(ErrTooLong)
 		}
 		if failure := s.loadRow(row); failure != "" {
-			return errorReply(failure)
+			return ErrorReply(failure)
 		}
 		args = args[1+n:]
 	}

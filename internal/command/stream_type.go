@@ -35,7 +35,7 @@ func buildStream(r *Record, rows rdb.Members, e *Env) (commit func(), err error)
 	return func() {
 		r.Expiry = 0
 		r.setLevelOfLoaded(s)
-		r.putCollection(kv.TypeStream, s.Collection)
+		r.PutCollection(kv.TypeStream, s.Collection)
 	}, err
 }
 
@@ -50,6 +50,6 @@ func salvageStream(r *Record, e *Env) (saved int, note string) {
 	for row := range damaged.rows() {
 		kept.loadRow(row) // fails for a row whose group or pending entry is lost
 	}
-	r.putCollection(kv.TypeStream, kept.Collection)
+	r.PutCollection(kv.TypeStream, kept.Collection)
 	return kept.Len(entryTree), ""
 }

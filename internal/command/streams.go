@@ -22,7 +22,7 @@ var (
 
 const approximateTrimming = "`~` removes whole blocks of up to 100 entries, whose bounds may differ from Redis'. With `ACKED`, trimming does not stop at the end of a block."
 
-// registerOnStream is like registerOnKey, but the handler gets all arguments after the command's name,
+// registerOnStream is like RegisterOnKey, but the handler gets all arguments after the command's name,
 // because errors quote the key.
 func registerOnStream(c Command, handler func(r *Record, args [][]byte, e *Env) Reply) *Command {
 	c.Run = func(r *Record, a *Args, e *Env) Reply {
@@ -106,7 +106,7 @@ func (o *addOptions) chooseID(last streamID, now int64) streamID {
 func xadd(r *Record, args [][]byte, e *Env) Reply {
 	var o addOptions
 	if failure := o.parse(args[1:], e.Level); failure != "" {
-		return errorReply(failure)
+		return ErrorReply(failure)
 	}
 	s, ok := r.openStream(e)
 	switch {
@@ -115,10 +115,10 @@ func xadd(r *Record, args [][]byte, e *Env) Reply {
 	case !r.Live && o.mustExist:
 		return Reply{Kind: Nil}
 	case int64(entrySize(o.fields)) > e.MaxValue+entrySlack:
-		return errorReply(ErrTooLong)
+		return ErrorReply(ErrTooLong)
 	}
 	if o.producer != nil && o.message == nil {
-		e.chargeBytes(entrySize(o.fields))
+		e.ChargeBytes(entrySize(o.fields))
 		o.message = rdb.DeriveMessageID(o.fields)
 	}
 	firstID, isRepeat := s.findRepeat(&o.producerOption)
@@ -130,9 +130,9 @@ func xadd(r *Record, args [][]byte, e *Env) Reply {
 	id := o.chooseID(last, e.wallMillis())
 	switch {
 	case last == maxStreamID:
-		return errorReply("ERR The stream has exhausted the last possible ID, unable to add more items")
+		return ErrorReply("ERR The stream has exhausted the last possible ID, unable to add more items")
 	case !last.before(id):
-		return errorReply("ERR The ID specified in XADD is equal or smaller than the target stream top item")
+		return ErrorReply("ERR The ID specified in XADD is equal or smaller than the target stream top item")
 	}
 	s.create()
 	s.appendEntry(id, o.fields)
@@ -142,8 +142,8 @@ func xadd(r *Record, args [][]byte, e *Env) Reply {
 		s.addToPairCounters(pairCounters{added: 1})
 		r.Level = kv.LevelSites
 	}
-	if r.addEvent("xadd"); s.trim(&o.trimOptions) > 0 {
-		r.addEvent("xtrim")
+	if r.AddEvent("xadd"); s.trim(&o.trimOptions) > 0 {
+		r.AddEvent("xtrim")
 	}
 	r.saveStream(s, "")
 	return id.reply()
@@ -154,15 +154,15 @@ func xtrim(r *Record, args [][]byte, e *Env) Reply {
 	for args = args[1:]; len(args) > 0; {
 		used, failure := o.parseOption(args)
 		if failure != "" {
-			return errorReply(failure)
+			return ErrorReply(failure)
 		}
 		if used == 0 {
-			return errorReply(ErrSyntax)
+			return ErrorReply(ErrSyntax)
 		}
 		args = args[used:]
 	}
 	if failure := o.check(true); failure != "" {
-		return errorReply(failure)
+		return ErrorReply(failure)
 	}
 	s, ok := r.openStream(e)
 	if !ok {
@@ -171,7 +171,7 @@ func xtrim(r *Record, args [][]byte, e *Env) Reply {
 	s.MarkDraining()
 	n := s.trim(&o)
 	r.saveStream(s, "xtrim")
-	return intReply(int64(n))
+	return IntReply(int64(n))
 }
 
 func xdel(r *Record, args [][]byte, e *Env) Reply {
@@ -181,9 +181,9 @@ func xdel(r *Record, args [][]byte, e *Env) Reply {
 	case !ok:
 		return wrongType
 	case !r.Live:
-		return intReply(0)
+		return IntReply(0)
 	case !valid:
-		return errorReply(errStreamID)
+		return ErrorReply(errStreamID)
 	}
 	s.MarkDraining()
 	h, n := s.readHeader(), int64(0)
@@ -196,7 +196,7 @@ func xdel(r *Record, args [][]byte, e *Env) Reply {
 		s.writeHeader(h)
 		r.saveStream(s, "xdel")
 	}
-	return intReply(n)
+	return IntReply(n)
 }
 
 // parseSetID parses the arguments of XSETID. Without their options, added is -1 and maxDeleted is 0-0.
@@ -232,22 +232,22 @@ func xsetid(r *Record, args [][]byte, e *Env) Reply {
 	s, ok := r.openStream(e)
 	switch {
 	case failure != "":
-		return errorReply(failure)
+		return ErrorReply(failure)
 	case !ok:
 		return wrongType
 	case !r.Live:
-		return errorReply(errNoSuchStream)
+		return ErrorReply(errNoSuchStream)
 	}
 	old := s.readHeader()
 	switch {
 	case h.lastID.before(old.maxDeleted):
-		return errorReply("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id")
+		return ErrorReply("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id")
 	case h.lastID.before(s.lastEntryID()):
-		return errorReply("ERR The ID specified in XSETID is smaller than the target stream top item")
+		return ErrorReply("ERR The ID specified in XSETID is smaller than the target stream top item")
 	case h.added < 0:
 		h.added = old.added
 	case h.added < int64(s.Len(entryTree)):
-		return errorReply("ERR The entries_added specified in XSETID is smaller than the target stream length")
+		return ErrorReply("ERR The entries_added specified in XSETID is smaller than the target stream length")
 	}
 	if h.maxDeleted.isZero() {
 		h.maxDeleted = old.maxDeleted
@@ -262,7 +262,7 @@ func xsetid(r *Record, args [][]byte, e *Env) Reply {
 func xlen(r *Record, _ [][]byte, e *Env) Reply {
 	s, ok := r.openStream(e)
 	if !ok {
-		return r.lookedUp(wrongType)
+		return r.LookedUp(wrongType)
 	}
 	return r.replyInt(int64(s.Len(entryTree)))
 }
@@ -276,22 +276,22 @@ func xrange(backward bool) func(*Record, [][]byte, *Env) Reply {
 		}
 		first, last, failure := parseIDInterval(start, end)
 		if failure != "" {
-			return errorReply(failure)
+			return ErrorReply(failure)
 		}
 		count, ok := int64(math.MaxInt64), false
 		for options := args[3:]; len(options) > 0; options = options[2:] {
 			if len(options) < 2 || !EqualFold(options[0], "count") {
-				return errorReply(ErrSyntax)
+				return ErrorReply(ErrSyntax)
 			} else if count, ok = ParseInt(options[1]); !ok {
-				return errorReply(ErrNotInteger)
+				return ErrorReply(ErrNotInteger)
 			}
 		}
 		s, ok := r.openStream(e)
 		switch {
 		case !ok:
-			return r.lookedUp(wrongType)
+			return r.LookedUp(wrongType)
 		case r.Live && count <= 0:
-			return r.lookedUp(Reply{Kind: NilArray})
+			return r.LookedUp(Reply{Kind: NilArray})
 		}
 		from, to := s.idRanks(entryTree, nil, first, last)
 		if n := int(min(max(count, 0), int64(to-from))); backward {

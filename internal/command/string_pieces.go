@@ -47,7 +47,19 @@ func openPieces(record []byte, e *Env) *pieces {
 	return &pieces{c: e.Trees.Open(record), e: e, size: e.Trees.Cache.PieceBytes(), length: unknownLength}
 }
 
-func pieceOffset(it tree.Item) int { return int(binary.BigEndian.Uint32(it.Key)) }
+// ReadPieces returns the bytes [from, to) of a collection whose tree 0 has the format of a paged string. It reserves
+// their memory as for a reply.
+func ReadPieces(c *tree.Collection, from, to int, e *Env) []byte {
+	return (&pieces{c: c, e: e}).copyRange(from, to)
+}
+
+// WritePieces writes b at an offset of such a collection. New pieces are aligned to pieceBytes.
+func WritePieces(c *tree.Collection, pieceBytes int, b []byte, offset int, e *Env) {
+	(&pieces{c: c, e: e, size: pieceBytes, length: unknownLength}).writeAt(b, offset)
+}
+
+// PieceOffset returns the offset of a piece in its string.
+func PieceOffset(it tree.Item) int { return int(binary.BigEndian.Uint32(it.Key)) }
 
 // len returns the length of the string. It needs the last leaf, so commands ask only if they must.
 func (p *pieces) len() int {
@@ -64,7 +76,7 @@ func (p *pieces) at(rank int) (start int, piece []byte) {
 	if !ok {
 		return 0, nil
 	}
-	return pieceOffset(it), it.Value
+	return PieceOffset(it), it.Value
 }
 
 // countBefore returns the number of pieces that start before an offset.
@@ -85,7 +97,7 @@ func (p *pieces) visit(from, to int, yield func(int, []byte) bool) {
 		first--
 	}
 	for it := range p.c.Items(0, first, end) {
-		start := pieceOffset(it)
+		start := PieceOffset(it)
 		low, high := max(from, start), min(to, start+len(it.Value))
 		if low < high && !yield(low, it.Value[low-start:high-start]) {
 			return
@@ -99,7 +111,7 @@ func (p *pieces) visitWithZeros(from, to int, yield func(int, []byte) bool) {
 	fillUntil := func(end int) {
 		for more && from < end && !p.e.Trees.Lacks() {
 			gap := zeros[:min(len(zeros), end-from)]
-			p.e.chargeBytes(len(gap))
+			p.e.ChargeBytes(len(gap))
 			more = yield(from, gap)
 			from += len(gap)
 		}
@@ -123,7 +135,7 @@ func (p *pieces) copyTo(b []byte, offset int) {
 
 // copyRange returns the bytes [from, to) in new memory, which it reserves as for a reply.
 func (p *pieces) copyRange(from, to int) []byte {
-	p.e.reserveReply(to - from)
+	p.e.ReserveReply(to - from)
 	p.e.Trees.Charge((to - from) / len(zeros)) // the gaps are not free either
 	p.e.Heap.MakeRoom(to - from)
 	b := make([]byte, to-from)
@@ -134,7 +146,7 @@ func (p *pieces) copyRange(from, to int) []byte {
 // writeAt implements stringValue.WriteAt.
 func (p *pieces) writeAt(b []byte, offset int) {
 	if len(b) > p.size {
-		p.e.reserveForPieces(len(b))
+		p.e.ReserveForPieces(len(b))
 		p.visit(offset, offset+len(b), func(int, []byte) bool { return true }) // requests all pages at once
 	}
 	for len(b) > 0 {
@@ -152,10 +164,10 @@ func (p *pieces) writeAt(b []byte, offset int) {
 	}
 }
 
-// reserveForPieces gets the memory for writing this many bytes of pieces, as for a reply.
-func (e *Env) reserveForPieces(bytes int) {
+// ReserveForPieces gets the memory for writing this many bytes of pieces, as for a reply.
+func (e *Env) ReserveForPieces(bytes int) {
 	const copies = 2 // until a checkpoint, the bytes are in the log and in the changed nodes
-	e.reserveReply(copies * min(bytes, e.Trees.Cache.LongLogBytes()))
+	e.ReserveReply(copies * min(bytes, e.Trees.Cache.LongLogBytes()))
 }
 
 func (p *pieces) alignDown(offset int) int { return offset - offset%p.size }
@@ -206,7 +218,7 @@ func (p *pieces) appendAt(b []byte, offset int) {
 // beginLongString returns a new string to which a long run will append windows, up to a length.
 func beginLongString(length int, e *Env) *pieces {
 	e.Trees.RequireLongRun()
-	e.reserveForPieces(length)
+	e.ReserveForPieces(length)
 	return openPieces(nil, e)
 }
 
@@ -217,7 +229,7 @@ func (p *pieces) windowBytes() int {
 
 // appendWindow is appendAt for a part of a string of this length. It leaves out one that is zero, except at the end.
 func (p *pieces) appendWindow(window []byte, offset, length int) {
-	p.e.chargeBytes(len(window))
+	p.e.ChargeBytes(len(window))
 	isLast := offset+len(window) == length
 	if isLast || bytes.Count(window, []byte{0}) < len(window) {
 		p.appendAt(window, offset)
@@ -242,12 +254,12 @@ func (r *Record) streamString(length int, e *Env) Reply {
 	all := Range{Kind: Bulk, To: length, Bytes: func(c *tree.Collection, from, to int) []byte {
 		p, b := pieces{c: c}, make([]byte, min(to-from, sliceBytes))
 		for it := range c.Items(0, max(0, p.countBefore(from+1)-1), p.countBefore(from+len(b))) {
-			start := pieceOffset(it) - from
+			start := PieceOffset(it) - from
 			if low, high := max(0, start), min(len(b), start+len(it.Value)); low < high {
 				copy(b[low:high], it.Value[low-start:])
 			}
 		}
 		return b
 	}}
-	return r.lookedUp(Reply{Kind: Bulk, N: int64(length), Stream: &Stream{all, bytes.Clone(r.Value)}})
+	return r.LookedUp(Reply{Kind: Bulk, N: int64(length), Stream: &Stream{all, bytes.Clone(r.Value)}})
 }

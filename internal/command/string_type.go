@@ -19,7 +19,7 @@ func (r *Record) snapshotString(e *Env) Reply {
 		reply.addBulk(it.Value)
 	}}
 	expiry := r.replyExpiry(e.ToWall(r.Expiry))
-	reply := aggregateReply(Array, bulkReply("paged-string"), intReply(int64(all.To)), expiry, intReply(int64(p.len())))
+	reply := AggregateReply(Array, BulkReply("paged-string"), IntReply(int64(all.To)), expiry, IntReply(int64(p.len())))
 	reply.Stream = &Stream{all, bytes.Clone(r.Value)}
 	return reply
 }
@@ -33,16 +33,16 @@ func salvageString(r *Record, e *Env) (saved int, note string) {
 		if !intact {
 			continue
 		}
-		length = pieceOffset(piece) + len(piece.Value)
+		length = PieceOffset(piece) + len(piece.Value)
 		if rank == kept.Len(0) {
 			intactUntil = length
 		}
 		kept.Insert(0, kept.Len(0), piece)
 	}
 	if kept.Len(0) == 0 {
-		r.delete()
-		return 0, nothingSalvaged
+		r.Delete()
+		return 0, "nothing was left, so the key is deleted"
 	}
-	r.putCollection(r.Type, kept)
+	r.PutCollection(r.Type, kept)
 	return kept.Len(0), fmt.Sprintf("the first %d bytes are intact; lost bytes after them are zero, and any after byte %d are cut off", intactUntil, length)
 }

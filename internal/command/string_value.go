@@ -72,7 +72,7 @@ func (r *Record) replyString(e *Env) Reply {
 	if r.Type == kv.TypePagedString {
 		return Reply{Kind: Bulk, Hits: 1, Bytes: r.readWhole(e)}
 	}
-	return r.replyValue()
+	return r.ReplyValue()
 }
 
 // putString is put for a client's string, which is paged if it is too long for a record.
@@ -96,7 +96,7 @@ func (e *Env) fitsRecord(length int) bool {
 
 // putLongString replaces a value of any type with a string above Env.MaxValue.
 func (r *Record) putLongString(c *tree.Collection, expiry int64) {
-	r.putCollection(kv.TypePagedString, c)
+	r.PutCollection(kv.TypePagedString, c)
 	r.Expiry = expiry
 	r.Level = kv.LevelSites
 }
@@ -192,7 +192,7 @@ func (e *Env) refuseLength(text string) Reply {
 	if e.MaxString() < maxRedisString {
 		text += maxValueAdvice
 	}
-	return errorReply(text)
+	return ErrorReply(text)
 }
 
 // exceedsFlat reports whether a partial write makes a string of this length paged.
@@ -220,7 +220,7 @@ func (s *stringValue) save() {
 	switch {
 	case !s.written:
 	case s.pieces != nil:
-		s.r.putCollection(kv.TypePagedString, s.pieces.c)
+		s.r.PutCollection(kv.TypePagedString, s.pieces.c)
 	default:
 		s.r.commitValue(s.flat)
 	}

@@ -51,7 +51,7 @@ var IncrByFloat = register(Command{Name: "incrbyfloat", Event: "incrbyfloat", Ne
 func readsString(handler func(*Record, *Args, *Env) Reply) func(*Record, *Args, *Env) Reply {
 	return func(r *Record, a *Args, e *Env) Reply {
 		if !r.isString() {
-			return r.lookedUp(wrongType)
+			return r.LookedUp(wrongType)
 		}
 		return handler(r, a, e)
 	}
@@ -69,7 +69,7 @@ func changesString(handler func(*Record, *Args, *Env) Reply) func(*Record, *Args
 
 func get(r *Record, _ *Args, e *Env) Reply {
 	if !r.isString() {
-		return r.lookedUp(wrongType)
+		return r.LookedUp(wrongType)
 	}
 	return r.replyString(e)
 }
@@ -88,7 +88,7 @@ func getOrStream(r *Record, a *Args, e *Env) Reply {
 // getOrNil implements MGET, to which a collection looks like a missing key.
 func getOrNil(r *Record, _ *Args, e *Env) Reply {
 	if !r.isString() {
-		return r.lookedUp(Reply{Kind: Nil})
+		return r.LookedUp(Reply{Kind: Nil})
 	}
 	return r.replyString(e)
 }
@@ -104,7 +104,7 @@ func set(r *Record, a *Args, e *Env) Reply {
 	value, match := a.splitMatch()
 	ok, text := r.meetsCondition(a.Flags, match, e)
 	if text != "" {
-		return errorReply(text)
+		return ErrorReply(text)
 	}
 	if !ok {
 		if a.Flags&GetOld == 0 {
@@ -135,15 +135,15 @@ func (a *Args) expiry(fallback int64, e *Env) int64 {
 
 func setNX(r *Record, a *Args, e *Env) Reply {
 	if set(r, a, e).Kind == Nil {
-		return intReply(0)
+		return IntReply(0)
 	}
-	return intReply(1)
+	return IntReply(1)
 }
 
 func getDel(r *Record, _ *Args, e *Env) Reply {
 	reply := r.replyString(e)
 	if r.Live {
-		r.delete()
+		r.Delete()
 	}
 	return reply
 }
@@ -170,7 +170,7 @@ func appendValue(r *Record, a *Args, e *Env) Reply {
 	}
 	s.WriteAt(a.Value, s.Len())
 	s.save()
-	return intReply(int64(n))
+	return IntReply(int64(n))
 }
 
 // getRange counts negative positions from the end of the value.
@@ -185,7 +185,7 @@ func getRange(r *Record, a *Args, e *Env) Reply {
 		to = max(0, length+to)
 	}
 	to = min(to, length-1)
-	reply := r.lookedUp(Reply{Kind: Bulk})
+	reply := r.LookedUp(Reply{Kind: Bulk})
 	switch {
 	case empty || from > to:
 	case s.pieces != nil:
@@ -193,7 +193,7 @@ func getRange(r *Record, a *Args, e *Env) Reply {
 	case r.ownsValue && to-from < length/2: // otherwise the next write would copy the whole value
 		reply.Bytes = append([]byte(nil), r.Value[from:to+1]...)
 	default:
-		reply.Bytes = r.replyValue().Bytes[from : to+1]
+		reply.Bytes = r.ReplyValue().Bytes[from : to+1]
 		r.PartialBytes += len(reply.Bytes)
 	}
 	return reply
@@ -209,20 +209,20 @@ func setRangeEnd(a *Args) int64 {
 // setRange fills the gap with zeros if the offset lies beyond the end of the value.
 func setRange(r *Record, a *Args, e *Env) Reply {
 	if len(a.Value) == 0 {
-		return intReply(int64(r.StringLength(e)))
+		return IntReply(int64(r.StringLength(e)))
 	}
 	end := setRangeEnd(a)
 	if a.N > maxRedisString || end > maxRedisString {
-		return errorReply(errBeyondRedis)
+		return ErrorReply(errBeyondRedis)
 	}
 	if end > e.MaxString() {
-		return errorReply(ErrTooLong)
+		return ErrorReply(ErrTooLong)
 	}
 	s := r.openString(e)
 	length := max(int64(s.Len()), end)
 	s.WriteAt(a.Value, int(a.N))
 	s.save()
-	return intReply(length)
+	return IntReply(length)
 }
 
 func incrBy(r *Record, a *Args, e *Env) Reply {
@@ -231,37 +231,37 @@ func incrBy(r *Record, a *Args, e *Env) Reply {
 		var ok bool
 		n, ok = ParseInt(r.readWhole(e))
 		if !ok {
-			return errorReply(ErrNotInteger)
+			return ErrorReply(ErrNotInteger)
 		}
 	}
 	sum := n + a.N
 	if (sum > n) != (a.N > 0) && a.N != 0 {
-		return errorReply(ErrOverflow)
+		return ErrorReply(ErrOverflow)
 	}
 	r.commitValue(strconv.AppendInt(r.mutableValue(20)[:0], sum, 10))
-	return intReply(sum)
+	return IntReply(sum)
 }
 
 func incrByFloat(r *Record, a *Args, e *Env) Reply {
 	sum, ok := parseFloat(a.Value)
 	if !ok {
-		return errorReply(ErrNotFloat)
+		return ErrorReply(ErrNotFloat)
 	}
 	if r.Live {
 		n, ok := parseFloat(r.readWhole(e))
 		if !ok {
-			return errorReply(ErrNotFloat)
+			return ErrorReply(ErrNotFloat)
 		}
 		if n.IsInf() || sum.IsInf() {
-			return errorReply(ErrNaN)
+			return ErrorReply(ErrNaN)
 		}
 		sum.Add(n, sum)
 	}
 	if sum.IsInf() {
-		return errorReply(ErrNaN)
+		return ErrorReply(ErrNaN)
 	}
 	r.commitValue(appendFloat(r.mutableValue(32)[:0], sum))
-	reply := r.replyValue()
+	reply := r.ReplyValue()
 	reply.Hits = 0
 	return reply
 }

@@ -1,24 +1,26 @@
-package command
+package command_test
 
 import (
 	"slices"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/test/keyspace"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func FuzzDecodeDocument(f *testing.F) {
-	hash := Document{Head: kv.Head{Kind: kv.Live, Type: kv.TypeHash}, Content: PackPrefixes([][]byte{[]byte("name"), []byte("value")})}
+	hash := command.Document{Head: kv.Head{Kind: kv.Live, Type: kv.TypeHash}, Content: command.PackPrefixes([][]byte{[]byte("name"), []byte("value")})}
 	whole := hash.Append(nil)
 	for n := range len(whole) + 1 {
 		f.Add(whole[:n])
 	}
 	f.Add(append(whole, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		d := DecodeDocument(b)
+		d := command.DecodeDocument(b)
 		if d == nil {
 			return
 		}
@@ -31,33 +33,33 @@ func FuzzDecodeDocument(f *testing.F) {
 }
 
 func TestOversizedDocumentIsAFailure(t *testing.T) {
-	var r Record
-	r.Begin(&kv.Head{Kind: kv.Live, Type: kv.TypeJSON, Length: maxDocumentBytes + 1}, make([]byte, maxDocumentBytes+1))
-	reply := GetDocument.Run(&r, &Args{}, &Env{})
-	require.Equal(t, reply.Text, ErrDocumentTooLarge)
-	require.Equal(t, IsDocumentFailure(reply.Text), true)
+	var r command.Record
+	r.Begin(&kv.Head{Kind: kv.Live, Type: kv.TypeJSON, Length: command.MaxDocumentBytes + 1}, make([]byte, command.MaxDocumentBytes+1))
+	reply := command.GetDocument.Run(&r, &command.Args{}, &command.Env{})
+	require.Equal(t, reply.Text, command.ErrDocumentTooLarge)
+	require.Equal(t, command.IsDocumentFailure(reply.Text), true)
 	for k := range fault.NumKinds {
-		require.Equal(t, IsDocumentFailure(k.Text()), k == fault.Corrupt)
+		require.Equal(t, command.IsDocumentFailure(k.Text()), k == fault.Corrupt)
 	}
 }
 
 // A hash loses fields without a new version, so the indexer relies on the times between which the content holds.
 func TestDocumentHasTheLiveFieldsAndTheirTimes(t *testing.T) {
-	for _, cfg := range []tree.Config{inMemory, tinyPieces(64)} {
-		s := newPagedKeyspace(t, cfg)
-		s.call("hset h " + numbered("k# v", 0, 20))
+	for _, cfg := range []tree.Config{keyspace.InMemory, keyspace.TinyPieces(64)} {
+		s := keyspace.NewPaged(t, cfg)
+		s.Call("hset h " + keyspace.Numbered("k# v", 0, 20))
 		for i, millis := range []string{"40", "20", "30", "10", "50"} {
-			s.call("hsetex h px " + millis + " fields 1 " + string(rune('a'+i)) + " v")
+			s.Call("hsetex h px " + millis + " fields 1 " + string(rune('a'+i)) + " v")
 		}
-		stored := s.records["h"]
+		stored := s.Records["h"]
 		stored.Found.Version.Seq = 7
 		for _, c := range []struct {
 			now, lastExpired, fieldExpiry int64
 			expiring                      string
 		}{{0, 0, 10, "abcde"}, {20, 20, 30, "ace"}, {45, 40, 50, "e"}, {50, 50, 0, ""}} {
-			s.now, s.records["h"] = c.now, stored
-			s.dropCache(cfg)
-			d := DecodeDocument(s.runInternal(GetDocument, "h", Args{}, 0).Bytes)
+			s.Now, s.Records["h"] = c.now, stored
+			s.DropCache(cfg)
+			d := command.DecodeDocument(s.RunInternal(command.GetDocument, "h", command.Args{}, 0).Bytes)
 			require.Equal(t, d.Head, stored.Found)
 			require.Equal(t, [2]int64{d.LastExpired, d.FieldExpiry}, [2]int64{c.lastExpired, c.fieldExpiry})
 			var expiring []byte
@@ -79,17 +81,17 @@ func TestDocumentHasTheLiveFieldsAndTheirTimes(t *testing.T) {
 
 // The indexer would take the new content for that of the version that was found.
 func TestDocumentThatItsRoundHasWrittenHasNoVersion(t *testing.T) {
-	s := newPagedKeyspace(t, inMemory)
-	s.call("json.set j $ [1]")
-	s.call("json.arrappend j $ 2")
-	written := s.committed["j"]
+	s := keyspace.NewPaged(t, keyspace.InMemory)
+	s.Call("json.set j $ [1]")
+	s.Call("json.arrappend j $ 2")
+	written := s.Committed["j"]
 	written.Found.Version.Seq = 7
-	d := written.Document(&Env{Trees: &tree.Reader{Cache: s.cache}})
+	d := written.Document(&command.Env{Trees: &tree.Reader{Cache: s.Cache}})
 	require.Equal(t, string(d.Content), "[1,2]")
 	require.Equal(t, d.Head.Version.Seq, 0)
 
-	s.call("rpush list a")
+	s.Call("rpush list a")
 	for _, key := range []string{"list", "absent"} {
-		require.Equal(t, s.runInternal(GetDocument, key, Args{}, 0).Kind, Nil)
+		require.Equal(t, s.RunInternal(command.GetDocument, key, command.Args{}, 0).Kind, command.Nil)
 	}
 }

@@ -1,16 +1,18 @@
-package command
+package command_test
 
 import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/test/keyspace"
 )
 
 // These searches missed members in earlier versions of Redis: see its issues 3266, 3631 and 10018.
 func TestGeoSearchReports(t *testing.T) {
-	newPagedKeyspace(t, inMemory).expectReplies(`
+	keyspace.NewPaged(t, keyspace.InMemory).ExpectReplies(`
 		geoadd a -8 -8.8 first 18 12.8 second 23 -25.78 third -31 32.0878 fourth 41 40 fifth → 5 (new zadd)
 		georadius a 1 2.2 20000 km store out → 5 (new georadiusstore)
 		geoadd b -78.45 38.13 x → 1
@@ -23,28 +25,28 @@ func TestGeoSearchReports(t *testing.T) {
 
 // pageCounter is a tree.Host that counts the pages it supplies.
 type pageCounter struct {
-	*pagedKeyspace
+	*keyspace.Paged
 	read int
 }
 
 func (p *pageCounter) ReadPages(r *tree.Reader) {
 	p.read += len(r.Missing)
-	p.pagedKeyspace.ReadPages(r)
+	p.Paged.ReadPages(r)
 }
 
 func TestGeoSearchReadsOnlyItsRanges(t *testing.T) {
 	cfg := tree.Config{PageBytes: 256, BufferBytes: 128, CheckpointBytes: 200, CheckpointChanges: 8, MaxRecordBytes: 2000, MaxDirtyNodes: 600, Work: 1 << 20, CacheBytes: 1 << 20}
-	s, rng := newPagedKeyspace(t, cfg), rand.New(rand.NewPCG(1, 0))
+	s, rng := keyspace.NewPaged(t, cfg), rand.New(rand.NewPCG(1, 0))
 	words := []string{"geoadd", "g", "13.4", "52.5", "berlin"}
 	for i := range 5000 {
 		words = append(words, fmt.Sprint(rng.Float64()*360-180), fmt.Sprint(rng.Float64()*100-50), fmt.Sprint(i))
 	}
-	s.do(words...)
-	s.dropCache(cfg)
-	host, q := &pageCounter{pagedKeyspace: s}, geoQuery{form: aroundMember}
-	e := &Env{Trees: &tree.Reader{Cache: s.cache, Host: host}}
-	reply := q.run(new(s.records["g"]), nil, [][]byte{[]byte("berlin"), []byte("100"), []byte("km")}, e)
-	if got := formatAggregate(reply); got != "[berlin]" || host.read == 0 || host.read > 50 || len(s.pages) < 500 {
-		t.Errorf("the search found %s, and read %d of %d pages", got, host.read, len(s.pages))
+	s.Do(words...)
+	s.DropCache(cfg)
+	host := &pageCounter{Paged: s}
+	e := &command.Env{Trees: &tree.Reader{Cache: s.Cache, Host: host}}
+	reply := keyspace.RunOn(new(s.Records["g"]), "georadiusbymember_ro g berlin 100 km", e)
+	if got := keyspace.Format(reply); got != "[berlin]" || host.read == 0 || host.read > 50 || len(s.Pages) < 500 {
+		t.Errorf("the search found %s, and read %d of %d pages", got, host.read, len(s.Pages))
 	}
 }

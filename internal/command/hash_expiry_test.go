@@ -1,4 +1,4 @@
-package command
+package command_test
 
 import (
 	"fmt"
@@ -9,15 +9,17 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/test/keyspace"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestFieldExpiryCommands(t *testing.T) {
-	s := newPagedKeyspace(t, inMemory)
-	s.now = 10_000
-	s.expectReplies(`
+	s := keyspace.NewPaged(t, keyspace.InMemory)
+	s.Now = 10_000
+	s.ExpectReplies(`
 		hexpire h 1 fields 1 a → [-2] ()
 		hset h a 1 b 2 c 3 d 4 → 4
 		hpexpire h 1500 fields 2 a x → [1 -2] (hexpire)
@@ -40,7 +42,7 @@ func TestFieldExpiryCommands(t *testing.T) {
 		hexpire h 1 nx xx fields 1 a → ERR Mandatory argument FIELDS is missing or not at the right position
 		hexpire h 1 nx fields 1 → ERR The ` + "`numfields`" + ` parameter must match the number of arguments
 		hgetex h ex 1 fields → ERR Mandatory argument FIELDS is missing or not at the right position
-		httl h fields 0 a → ` + errFieldCount + `
+		httl h fields 0 a → ` + command.ErrFieldCount + `
 		hsetex h ex 1 keepttl fields 1 a 1 → ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified
 		hsetex h fnx fields 2 a 1 → ERR wrong number of arguments for 'hsetex' command
 		hsetex h fnx ex 1 fields → ERR wrong number of arguments for 'hsetex' command
@@ -48,8 +50,8 @@ func TestFieldExpiryCommands(t *testing.T) {
 		sadd s a → 1
 		sscan s 0 novalues → ERR NOVALUES option can only be used in HSCAN
 		httl s fields 1 a → WRONGTYPE`)
-	s.now += 1500
-	s.expectReplies(`
+	s.Now += 1500
+	s.ExpectReplies(`
 		hgetall h → [b 2 c 3]
 		hdel h a → 0 ()
 		hincrby h a 5 → 5 (hexpired hincrby)
@@ -59,9 +61,9 @@ func TestFieldExpiryCommands(t *testing.T) {
 
 // Stored hashes with expiring fields must stay readable.
 func TestOptionsMayFollowTheFields(t *testing.T) {
-	s := newPagedKeyspace(t, inMemory)
-	s.now = 10_000
-	s.expectReplies(`
+	s := keyspace.NewPaged(t, keyspace.InMemory)
+	s.Now = 10_000
+	s.ExpectReplies(`
 		hsetex h fields 2 a 1 ex 5 px 700 → 1
 		hpttl h fields 2 a ex → [700 700]
 		hsetex h fnx fields 1 a 2 keepttl → 0
@@ -79,49 +81,50 @@ func TestOptionsMayFollowTheFields(t *testing.T) {
 }
 
 func TestFieldExpiryFormat(t *testing.T) {
-	s := newPagedKeyspace(t, inMemory)
-	s.expectReplies("hsetex h pxat 258 fields 1 a 1 → 1\npexpireat h 512 → 1")
-	r := s.records["h"]
-	got := fmt.Sprintf("%q %x %d %d", s.listItems("h"), r.StoredValue()[len(r.Value):], r.Head().Type, r.Head().Expiry)
+	s := keyspace.NewPaged(t, keyspace.InMemory)
+	s.ExpectReplies("hsetex h pxat 258 fields 1 a 1 → 1\npexpireat h 512 → 1")
+	r := s.Records["h"]
+	got := fmt.Sprintf("%q %x %d %d", listStoredItems(s, "h"), r.StoredValue()[len(r.Value):], r.Head().Type, r.Head().Expiry)
 	want := `["0 e6c632b661 01820231" "1  01" "1 0000000000000102e6c632b661 "] 000200000000000002010000000000000201000000000000 6 258`
 	require.Equal(t, got, want)
 }
 
 // A command's work does not grow with the number of fields that have expired.
 func TestExpiredFieldsCostNoWork(t *testing.T) {
-	s := newPagedKeyspace(t, tree.DefaultConfig())
+	s := keyspace.NewPaged(t, tree.DefaultConfig())
 	for i := 0; i < 20_000; i += 500 {
-		s.expectReplies("hsetex h px 10 fields 500 " + numbered("f# v", i, i+500) + " → 1")
+		s.ExpectReplies("hsetex h px 10 fields 500 " + keyspace.Numbered("f# v", i, i+500) + " → 1")
 	}
-	s.expectReplies("hset h " + numbered("g# v", 0, 500) + " → 500")
-	s.now, s.longer = 10, 0
-	s.cache.Work = 4000
-	s.expectReplies(`
+	s.ExpectReplies("hset h " + keyspace.Numbered("g# v", 0, 500) + " → 500")
+	s.Now, s.Longer = 10, 0
+	s.Cache.Work = 4000
+	s.ExpectReplies(`
 		hlen h → 500
 		hget h f1 → nil
 		hsetnx h f2 w → 1 (hexpired hset)
 		hpexpire h 5 fields 1 f2 → [1] (hexpired hexpire)
 		watch h → OK`)
-	if field, _ := s.do("hrandfield", "h"); s.longer > 0 || field[0] != 'g' && field != "f2" {
-		t.Errorf("%d commands needed a long run, and HRANDFIELD returned %s", s.longer, field)
+	if field, _ := s.Do("hrandfield", "h"); s.Longer > 0 || field[0] != 'g' && field != "f2" {
+		t.Errorf("%d commands needed a long run, and HRANDFIELD returned %s", s.Longer, field)
 	}
 }
 
 // A filtered range gives the same items in slices, also if one is read twice.
 func TestSlicesOfHashWithExpiredFields(t *testing.T) {
-	s := newPagedKeyspace(t, inMemory)
-	s.do(strings.Fields("hsetex h px 10 fields 600 " + numbered("f# v", 0, 600))...)
-	s.do(strings.Fields("hsetex h px 20 fields 50 " + numbered("g# v", 0, 50))...)
-	r, e := s.records["h"], &Env{Now: 10, Trees: &tree.Reader{Cache: s.cache}}
-	stream := TakeSnapshot.Run(&r, nil, e).Stream
+	s := keyspace.NewPaged(t, keyspace.InMemory)
+	s.Do(strings.Fields("hsetex h px 10 fields 600 " + keyspace.Numbered("f# v", 0, 600))...)
+	s.Do(strings.Fields("hsetex h px 20 fields 50 " + keyspace.Numbered("g# v", 0, 50))...)
+	r, e := s.Records["h"], &command.Env{Now: 10, Trees: &tree.Reader{Cache: s.Cache}}
+	stream := command.TakeSnapshot.Run(&r, nil, e).Stream
 	c := e.Trees.OpenSnapshot(stream.Record)
 	var got []byte
+	neverFull := func(int) bool { return false }
 	for skip := 0; skip < stream.To; skip += 7 {
-		stream.Read(c, skip, 3, new(Env).tooLong)
-		got = append(got, stream.Read(c, skip, 7, new(Env).tooLong).Bytes...)
+		stream.Read(c, skip, 3, neverFull)
+		got = append(got, stream.Read(c, skip, 7, neverFull).Bytes...)
 	}
-	text := formatAggregate(Reply{Kind: Array, N: 150, Bytes: got})
-	if whole := stream.Read(c, 0, 99, new(Env).tooLong); string(got) != string(whole.Bytes) || strings.Count(text, " v 20") != 50 || r.SawExpired != 10 {
+	text := keyspace.Format(command.Reply{Kind: command.Array, N: 150, Bytes: got})
+	if whole := stream.Read(c, 0, 99, neverFull); string(got) != string(whole.Bytes) || strings.Count(text, " v 20") != 50 || r.SawExpired != 10 {
 		t.Errorf("the slices are %s, and the command saw the expiry %d", text, r.SawExpired)
 	}
 }
@@ -166,7 +169,7 @@ func (m *fieldModel) eachField(h *modelHash, names []string, missing string, rep
 }
 
 // drawFieldCommand returns a command on some fields and its reply, and applies it.
-func (m *fieldModel) drawFieldCommand(rng *rand.Rand, key string, names []string) (command, reply string) {
+func (m *fieldModel) drawFieldCommand(rng *rand.Rand, key string, names []string) (line, reply string) {
 	h, list := m.open(key), fmt.Sprintf("fields %d %s", len(names), strings.Join(names, " "))
 	at := m.now - 5 + rng.Int64N(1<<rng.IntN(12))
 	switch rng.IntN(7) {
@@ -178,14 +181,14 @@ func (m *fieldModel) drawFieldCommand(rng *rand.Rand, key string, names []string
 				return 0
 			}
 			h.expiry[name] = at
-			return 1 + BoolToInt(at <= m.now)
+			return 1 + command.BoolToInt(at <= m.now)
 		})
 	case 2:
-		return "hpexpiretime " + key + " " + list, m.eachField(h, names, "-2", func(name string) any { return h.expiry[name] - BoolToInt(h.expiry[name] == 0) })
+		return "hpexpiretime " + key + " " + list, m.eachField(h, names, "-2", func(name string) any { return h.expiry[name] - command.BoolToInt(h.expiry[name] == 0) })
 	case 3:
 		return "hpersist " + key + " " + list, m.eachField(h, names, "-2", func(name string) any {
 			defer delete(h.expiry, name)
-			return 1 - 2*BoolToInt(h.expiry[name] == 0)
+			return 1 - 2*command.BoolToInt(h.expiry[name] == 0)
 		})
 	case 4:
 		return fmt.Sprintf("hgetex %s px %d %s", key, at-m.now+5, list), m.eachField(h, names, "nil", func(name string) any {
@@ -202,14 +205,14 @@ func (m *fieldModel) drawFieldCommand(rng *rand.Rand, key string, names []string
 }
 
 // drawSet is like drawFieldCommand, for HSETEX.
-func (m *fieldModel) drawSet(rng *rand.Rand, key string, names []string) (command, reply string) {
+func (m *fieldModel) drawSet(rng *rand.Rand, key string, names []string) (line, reply string) {
 	h, value, at := m.open(key), strconv.Itoa(rng.IntN(1000)), m.now-5+rng.Int64N(1<<rng.IntN(13))
 	condition := []string{"", "", "", "fnx", "fxx"}[rng.IntN(5)]
 	timed := fmt.Sprint("pxat ", at)
 	option := []string{"", "keepttl", timed, timed, timed, timed}[rng.IntN(6)]
-	command = fmt.Sprintf("hsetex %s %s %s fields %d %s %s", key, condition, option, len(names), strings.Join(names, " "+value+" "), value)
+	line = fmt.Sprintf("hsetex %s %s %s fields %d %s %s", key, condition, option, len(names), strings.Join(names, " "+value+" "), value)
 	if condition != "" && slices.ContainsFunc(names, func(name string) bool { return (h.values[name] != "") != (condition == "fxx") }) {
-		return command, "0"
+		return line, "0"
 	}
 	for _, name := range names {
 		if h.values[name] = value; option == timed {
@@ -218,13 +221,13 @@ func (m *fieldModel) drawSet(rng *rand.Rand, key string, names []string) (comman
 			delete(h.expiry, name)
 		}
 	}
-	return command, "1"
+	return line, "1"
 }
 
 // drawOther is like drawFieldCommand, for the commands on one field or on the whole key.
-func (m *fieldModel) drawOther(rng *rand.Rand, key, name string) (command, reply string) {
+func (m *fieldModel) drawOther(rng *rand.Rand, key, name string) (line, reply string) {
 	h := m.open(key)
-	exists, has := BoolToInt(len(h.values) > 0), BoolToInt(h.values[name] != "")
+	exists, has := command.BoolToInt(len(h.values) > 0), command.BoolToInt(h.values[name] != "")
 	switch rng.IntN(12) {
 	case 0:
 		n, _ := strconv.Atoi(h.values[name])
@@ -240,11 +243,11 @@ func (m *fieldModel) drawOther(rng *rand.Rand, key, name string) (command, reply
 		h.keyTTL = m.now + rng.Int64N(3000)
 		return fmt.Sprint("pexpireat ", key, " ", h.keyTTL), fmt.Sprint(exists)
 	case 4:
-		had := BoolToInt(h.keyTTL != 0)
+		had := command.BoolToInt(h.keyTTL != 0)
 		h.keyTTL = 0
 		return "persist " + key, fmt.Sprint(had)
 	case 5, 6:
-		return "pexpiretime " + key, fmt.Sprint(h.keyTTL - BoolToInt(h.keyTTL == 0) - 1 + exists)
+		return "pexpiretime " + key, fmt.Sprint(h.keyTTL - command.BoolToInt(h.keyTTL == 0) - 1 + exists)
 	case 7:
 		if exists == 1 && key != "c" {
 			m.keys["c"] = &modelHash{maps.Clone(h.values), maps.Clone(h.expiry), h.keyTTL}
@@ -260,9 +263,9 @@ func (m *fieldModel) drawOther(rng *rand.Rand, key, name string) (command, reply
 }
 
 // checkListings compares the commands that list or sample a hash with the model.
-func (m *fieldModel) checkListings(s *pagedKeyspace, rng *rand.Rand, key string) {
+func (m *fieldModel) checkListings(s *keyspace.Paged, rng *rand.Rand, key string) {
 	words := func(command string) []string {
-		reply, _ := s.do(strings.Fields(command)...)
+		reply, _ := s.Do(strings.Fields(command)...)
 		return strings.Fields(strings.NewReplacer("[", "", "]", "").Replace(reply))
 	}
 	h := m.open(key)
@@ -274,7 +277,7 @@ func (m *fieldModel) checkListings(s *pagedKeyspace, rng *rand.Rand, key string)
 	}
 	for _, got := range [][]string{words("hkeys " + key), scanned} {
 		if slices.Sort(got); !slices.Equal(got, want) {
-			s.t.Fatalf("%s lists %v, want %v", key, got, want)
+			s.T.Fatalf("%s lists %v, want %v", key, got, want)
 		}
 	}
 	count := rng.IntN(2*len(want)+4) - len(want)/2 - 2
@@ -282,17 +285,17 @@ func (m *fieldModel) checkListings(s *pagedKeyspace, rng *rand.Rand, key string)
 	size := max(min(count, len(want)), -count*min(1, len(want)))
 	if slices.Sort(got); len(got) != size || count > 0 && len(slices.Compact(slices.Clone(got))) != size ||
 		slices.ContainsFunc(got, func(name string) bool { return h.values[name] == "" }) {
-		s.t.Fatalf("hrandfield %s %d returns %v of %v", key, count, got, want)
+		s.T.Fatalf("hrandfield %s %d returns %v of %v", key, count, got, want)
 	}
 }
 
 // purge runs PurgeFields on a key, as a long run.
-func (s *pagedKeyspace) purge(key string) {
-	stored := s.records[key]
-	if r := forkRecord(stored); r.Head().LiveAt(s.now) {
-		reader := &tree.Reader{Cache: s.cache, Host: s}
-		PurgeFields.Run(&r, &Args{}, &Env{Now: s.now, Trees: reader})
-		s.commit(map[string]*Record{key: &r})
+func purge(s *keyspace.Paged, key string) {
+	stored := s.Records[key]
+	if r := stored; r.Head().LiveAt(s.Now) {
+		reader := &tree.Reader{Cache: s.Cache, Host: s}
+		command.PurgeFields.Run(&r, &command.Args{}, &command.Env{Now: s.Now, Trees: reader})
+		s.Commit(map[string]*command.Record{key: &r})
 		reader.ReleaseCheckpoints()
 	}
 }
@@ -302,12 +305,12 @@ func TestFieldExpiryAgainstModel(t *testing.T) {
 	tiny := tree.Config{PageBytes: 64, BufferBytes: 64, CheckpointBytes: 200, CheckpointChanges: 8, MaxRecordBytes: 2000, MaxDirtyNodes: 60, Work: 1 << 14, CacheBytes: 20_000}
 	for seed := range require.Seeds(t, uint64(6)) {
 		rng, fields := rand.New(rand.NewPCG(seed, 39)), []int{4, 900}[seed%2]
-		s := newPagedKeyspace(t, []tree.Config{inMemory, tiny, tree.DefaultConfig()}[seed%3])
+		s := keyspace.NewPaged(t, []tree.Config{keyspace.InMemory, tiny, tree.DefaultConfig()}[seed%3])
 		m := fieldModel{keys: map[string]*modelHash{}, now: 100}
 		for i := range 1500 {
 			m.now += rng.Int64N(1 << rng.IntN(7))
-			s.now = m.now
-			s.drawLag(rng, s.cache.Config)
+			s.Now = m.now
+			s.DrawLag(rng, s.Cache.Config)
 			key, names := []string{"a", "a", "b", "c"}[rng.IntN(4)], make([]string, 1+rng.IntN(1+fields>>rng.IntN(12)))
 			for i := range names {
 				names[i] = fmt.Sprint("f", rng.IntN(fields))
@@ -323,12 +326,12 @@ func TestFieldExpiryAgainstModel(t *testing.T) {
 			case kind == 17:
 				m.checkListings(s, rng, key)
 			case kind == 18:
-				s.purge(key)
+				purge(s, key)
 			}
-			if got, _ := s.do(strings.Fields(command)...); got != want {
+			if got, _ := s.Do(strings.Fields(command)...); got != want {
 				t.Fatalf("seed %d, command %d at %d: %.200s\ngot  %.300s\nwant %.300s", seed, i, m.now, command, got, want)
 			}
-			if r := s.records[key]; r.Live && r.Head().Type.Visible() != kv.TypeHash || r.Live && !r.Head().Valid() {
+			if r := s.Records[key]; r.Live && r.Head().Type.Visible() != kv.TypeHash || r.Live && !r.Head().Valid() {
 				t.Fatalf("seed %d: %.200s leaves the head %+v", seed, command, r.Head())
 			}
 		}

@@ -1,41 +1,18 @@
-package command
+package command_test
 
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/test/allocs"
+	"github.com/distributedstorage/ds/internal/test/keyspace"
 )
 
-// expectReplies runs lines of the form "command → reply" or "command → reply (events)".
-func (s *pagedKeyspace) expectReplies(script string) {
-	s.t.Helper()
-	for line := range strings.Lines(strings.TrimSpace(script)) {
-		command, want, _ := strings.Cut(strings.TrimSpace(line), " → ")
-		got, events := s.do(strings.Fields(command)...)
-		if strings.HasSuffix(want, ")") && !strings.HasPrefix(want, "ERR") {
-			got += " (" + events + ")"
-		}
-		if got != strings.ReplaceAll(want, "WRONGTYPE", ErrWrongType) {
-			s.t.Errorf("%.100s: got %.200s, want %.200s", command, got, want)
-		}
-	}
-}
-
-// numbered returns format with each number of [from, to), separated by spaces.
-func numbered(format string, from, to int) string {
-	var all []string
-	for i := from; i < to; i++ {
-		all = append(all, strings.ReplaceAll(format, "#", strconv.Itoa(i)))
-	}
-	return strings.Join(all, " ")
-}
-
 func TestHashCommands(t *testing.T) {
-	newPagedKeyspace(t, inMemory).expectReplies(`
+	keyspace.NewPaged(t, keyspace.InMemory).ExpectReplies(`
 		hset h c 1 a 2 b 3 a 4 → 3 (new hset)
 		hgetall h → [c 1 a 4 b 3]
 		hdel h c x → 1 (hdel)
@@ -43,7 +20,7 @@ func TestHashCommands(t *testing.T) {
 		hsetnx h c 5 → 1 (hset)
 		hsetnx h c 6 → 0 ()
 		hincrby h a -5 → -1 (hincrby)
-		hincrby h a -9223372036854775808 → ` + ErrOverflow + `
+		hincrby h a -9223372036854775808 → ` + command.ErrOverflow + `
 		hincrbyfloat h f 0.1 → 0.1 (hincrbyfloat)
 		hincrby h f 1 → ERR hash value is not an integer
 		hscan h 0 count 1 → [0 [a -1 b 3 c 5 f 0.1]]
@@ -51,10 +28,10 @@ func TestHashCommands(t *testing.T) {
 		hrandfield h 9 → [a b c f]
 		hmget h b x → [3 nil]
 		hset h a 1 b → ERR wrong number of arguments for 'hset' command
-		hset h a ` + strings.Repeat("v", 1001) + ` → ` + ErrTooLong + `
+		hset h a ` + strings.Repeat("v", 1001) + ` → ` + command.ErrTooLong + `
 		hdel h a b c f → 4 (hdel del)
-		hset h ` + numbered("f# v", 0, 512) + ` → 512
-		hkeys h → [` + numbered("f#", 0, 512) + `]
+		hset h ` + keyspace.Numbered("f# v", 0, 512) + ` → 512
+		hkeys h → [` + keyspace.Numbered("f#", 0, 512) + `]
 		object encoding h → listpack
 		hset h one more → 1
 		hdel h one → 1
@@ -64,7 +41,7 @@ func TestHashCommands(t *testing.T) {
 }
 
 func TestSetCommands(t *testing.T) {
-	newPagedKeyspace(t, inMemory).expectReplies(`
+	keyspace.NewPaged(t, keyspace.InMemory).ExpectReplies(`
 		sadd a 10 -3 2 10 → 3 (new sadd)
 		sadd a 2 → 0 ()
 		smembers a → [-3 2 10]
@@ -89,12 +66,12 @@ func TestSetCommands(t *testing.T) {
 
 // A count that no reply can hold is refused before any member is drawn.
 func TestHugeRandomCountIsRefusedAtOnce(t *testing.T) {
-	s := newPagedKeyspace(t, inMemory)
-	s.expectReplies("hset hrandfield a 1 → 1\nsadd srandmember a → 1\nzadd zrandmember 1 a → 1")
+	s := keyspace.NewPaged(t, keyspace.InMemory)
+	s.ExpectReplies("hset hrandfield a 1 → 1\nsadd srandmember a → 1\nzadd zrandmember 1 a → 1")
 	for _, name := range []string{"hrandfield", "srandmember", "zrandmember"} {
 		used := allocs.Of(func() {
-			s.expectReplies(name + " " + name + " -9223372036854770000 → " + ErrReplyTooLarge)
-			s.expectReplies(name + " none -9223372036854770000 → []")
+			s.ExpectReplies(name + " " + name + " -9223372036854770000 → " + command.ErrReplyTooLarge)
+			s.ExpectReplies(name + " none -9223372036854770000 → []")
 		})
 		if used > 32<<20 {
 			t.Errorf("%s allocated %d bytes", name, used)
@@ -103,13 +80,13 @@ func TestHugeRandomCountIsRefusedAtOnce(t *testing.T) {
 }
 
 func TestStringCommandsOnCollection(t *testing.T) {
-	s := newPagedKeyspace(t, inMemory)
-	s.do("sadd", "k", "1")
+	s := keyspace.NewPaged(t, keyspace.InMemory)
+	s.Do("sadd", "k", "1")
 	for command := range strings.SplitSeq("get k,getset k v,getdel k,getex k,set k v get,set k v ifeq 1,delifeq k 1,delex k ifne 1,digest k,strlen k,"+
 		"append k v,getrange k 0 1,setrange k 0 v,incr k,incrbyfloat k x,setbit k 0 1,getbit k 0,bitcount k,bitpos k 1,bitop not d k,bitfield k,hget k f", ",") {
-		s.expectReplies(command + " → WRONGTYPE ()")
+		s.ExpectReplies(command + " → WRONGTYPE ()")
 	}
-	s.expectReplies(`
+	s.ExpectReplies(`
 		mget k → [nil]
 		lcs k none → ERR The specified keys must contain string values
 		setnx k v → 0
@@ -121,18 +98,18 @@ func TestStringCommandsOnCollection(t *testing.T) {
 
 // A scan returns every member that is in the set throughout, once, while others come and go.
 func TestScanCursorSurvivesChanges(t *testing.T) {
-	s := newPagedKeyspace(t, inMemory)
+	s := keyspace.NewPaged(t, keyspace.InMemory)
 	first, second := "m22816", "m54788"
-	if HashMember([]byte(first)) != HashMember([]byte(second)) {
+	if command.HashMember([]byte(first)) != command.HashMember([]byte(second)) {
 		t.Fatal("the members' hashes do not collide")
 	}
-	want := append(strings.Fields(numbered("m#", 0, 200)), first, second)
-	s.do(append([]string{"sadd", "k"}, want...)...)
+	want := append(strings.Fields(keyspace.Numbered("m#", 0, 200)), first, second)
+	s.Do(append([]string{"sadd", "k"}, want...)...)
 	var got []string
 	for cursor, i := "0", 0; i == 0 || cursor != "0"; i++ {
-		s.do("sadd", "k", fmt.Sprint("x", i))
-		s.do("srem", "k", fmt.Sprint("x", i-5))
-		reply, _ := s.do("sscan", "k", cursor, "count", "1", "match", "m*")
+		s.Do("sadd", "k", fmt.Sprint("x", i))
+		s.Do("srem", "k", fmt.Sprint("x", i-5))
+		reply, _ := s.Do("sscan", "k", cursor, "count", "1", "match", "m*")
 		words := strings.Fields(strings.NewReplacer("[", "", "]", "").Replace(reply))
 		if cursor, got = words[0], append(got, words[1:]...); i > 1000 {
 			t.Fatal("the scan does not end")
@@ -144,10 +121,10 @@ func TestScanCursorSurvivesChanges(t *testing.T) {
 }
 
 func TestRandomSubsetsAreUniform(t *testing.T) {
-	s, seen := newPagedKeyspace(t, inMemory), map[string]int{}
-	s.do("sadd", "k", "a", "b", "c", "d", "e")
+	s, seen := keyspace.NewPaged(t, keyspace.InMemory), map[string]int{}
+	s.Do("sadd", "k", "a", "b", "c", "d", "e")
 	for range 2000 {
-		reply, _ := s.do("srandmember", "k", "2")
+		reply, _ := s.Do("srandmember", "k", "2")
 		seen[reply]++
 	}
 	for subset, n := range seen {
@@ -159,10 +136,10 @@ func TestRandomSubsetsAreUniform(t *testing.T) {
 
 // Stored hashes and sets must stay readable.
 func TestHashAndSetFormat(t *testing.T) {
-	s := newPagedKeyspace(t, inMemory)
-	s.do("hset", "h", "a", "1", "b", "2")
-	s.do("sadd", "s", "a")
-	got := fmt.Sprintf("%q", append(s.listItems("h"), s.listItems("s")...))
+	s := keyspace.NewPaged(t, keyspace.InMemory)
+	s.Do("hset", "h", "a", "1", "b", "2")
+	s.Do("sadd", "s", "a")
+	got := fmt.Sprintf("%q", append(listStoredItems(s, "h"), listStoredItems(s, "s")...))
 	if want := `["0 575a0b1c62 0232" "0 e6c632b661 0031" "1  02" "0 e6c632b661 "]`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

@@ -1,32 +1,34 @@
-package command
+package command_test
 
 import (
 	"bytes"
 	"math/rand/v2"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/hyperloglog"
+	"github.com/distributedstorage/ds/internal/test/keyspace"
 )
 
 // A corrupt sketch is refused by every command that decodes it, and stays unchanged.
 func TestCorruptSketches(t *testing.T) {
 	const header = "HYLL\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x80"
 	for value, want := range map[string]string{
-		"":                      errNoSketch,
-		header[:15]:             errNoSketch,
-		"HYLL\x02" + header[5:]: errNoSketch,
-		"HYLL\x00" + header[5:]: errNoSketch, // dense, and too short
-		header:                  errCorruptSketch,
-		header + "\x7f":         errCorruptSketch, // half a run
-		header + "\x7f\xfe":     errCorruptSketch, // one register too few
-		header + "\x7f\xff\x80": errCorruptSketch, // one too many
+		"":                      command.ErrNoSketch,
+		header[:15]:             command.ErrNoSketch,
+		"HYLL\x02" + header[5:]: command.ErrNoSketch,
+		"HYLL\x00" + header[5:]: command.ErrNoSketch, // dense, and too short
+		header:                  command.ErrCorruptSketch,
+		header + "\x7f":         command.ErrCorruptSketch, // half a run
+		header + "\x7f\xfe":     command.ErrCorruptSketch, // one register too few
+		header + "\x7f\xff\x80": command.ErrCorruptSketch, // one too many
 		// The sum of these runs overflows 32 bits (CVE-2025-32023).
-		header + string(bytes.Repeat([]byte{0x7f, 0xff}, 1<<18+1)) + "\x80": errCorruptSketch,
+		header + string(bytes.Repeat([]byte{0x7f, 0xff}, 1<<18+1)) + "\x80": command.ErrCorruptSketch,
 	} {
-		s := newPagedKeyspace(t, inMemory)
-		s.records["k"] = Record{Live: true, Value: []byte(value), Length: len(value)}
+		s := keyspace.NewPaged(t, keyspace.InMemory)
+		s.Records["k"] = command.Record{Live: true, Value: []byte(value), Length: len(value)}
 		for _, words := range [][]string{{"pfadd", "k", "a"}, {"pfcount", "k"}, {"pfcount", "x", "k"}, {"pfmerge", "k"}, {"pfmerge", "x", "k"}} {
-			if got, events := s.do(words...); got != want || events != "" || string(s.records["k"].Value) != value {
+			if got, events := s.Do(words...); got != want || events != "" || string(s.Records["k"].Value) != value {
 				t.Errorf("%v on %.30q: %s (%s)", words, value, got, events)
 			}
 		}
@@ -61,8 +63,8 @@ func TestDamagedSketchesKeepTheirRegisters(t *testing.T) {
 }
 
 func TestSketchAboveMaxValue(t *testing.T) {
-	newPagedKeyspace(t, inMemory).expectReplies(`
+	keyspace.NewPaged(t, keyspace.InMemory).ExpectReplies(`
 		pfadd k a b → 1 (new pfadd)
-		pfadd k ` + numbered("#", 0, 1000) + ` → ` + ErrTooLong + `
+		pfadd k ` + keyspace.Numbered("#", 0, 1000) + ` → ` + command.ErrTooLong + `
 		pfcount k → 2 ()`)
 }

@@ -1,4 +1,4 @@
-package command
+package command_test
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/test/keyspace"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -212,24 +214,24 @@ func applyEdit(root *modelValue, matches []*modelValue, edit func(*modelValue)) 
 func TestJSONEditsEqualModel(t *testing.T) {
 	paged, lacked, longer := 0, 0, 0
 	for seed := range require.Seeds(t, uint64(60)) {
-		g, cfg := jsonGenerator{rand.New(rand.NewPCG(seed, 0))}, tinyDocuments
+		g, cfg := jsonGenerator{rand.New(rand.NewPCG(seed, 0))}, keyspace.TinyDocuments
 		cfg.PageBytes, cfg.Work = []int{32, 64, 256}[seed%3], []int{2000, 1 << 16}[seed%2]
 		if seed%5 == 0 {
-			cfg = inMemory
+			cfg = keyspace.InMemory
 		}
-		s, root := newPagedKeyspace(t, cfg), &modelValue{}
-		s.maxValue = 1 << 30
+		s, root := keyspace.NewPaged(t, cfg), &modelValue{}
+		s.MaxValue = 1 << 30
 		for range 100 {
 			if size := len(root.String()); size < 100 || size > 10_000 {
 				root = g.drawValue(4)
-				s.do("json.set", "k", "$", root.String())
+				s.Do("json.set", "k", "$", root.String())
 			}
 			path, matches := g.drawPath(root)
 			var texts []string
 			for _, m := range matches {
 				texts = append(texts, m.String())
 			}
-			got, _ := s.do("json.get", "k", path)
+			got, _ := s.Do("json.get", "k", path)
 			if want := "[" + strings.Join(texts, ",") + "]"; got != want {
 				t.Fatalf("seed %d: %s of %s\n got %s\nwant %s", seed, path, root, got, want)
 			}
@@ -238,11 +240,11 @@ func TestJSONEditsEqualModel(t *testing.T) {
 			}
 			words, edit := g.drawEdit()
 			words = slices.Insert(words, 1, "k", path)
-			s.drawLag(g.Rand, cfg)
+			s.DrawLag(g.Rand, cfg)
 			before := root.String()
-			reply, _ := s.do(words...)
+			reply, _ := s.Do(words...)
 			applyEdit(root, matches, edit)
-			got, _ = s.do("json.get", "k")
+			got, _ = s.Do("json.get", "k")
 			if edit == nil && len(root.children) == 0 && root.String() != before {
 				require.Equal(t, got, "nil")
 				continue
@@ -250,10 +252,10 @@ func TestJSONEditsEqualModel(t *testing.T) {
 			if got != root.String() {
 				t.Fatalf("seed %d: %q (%s) on %s\n got %s\nwant %s", seed, words, reply, before, got, root)
 			}
-			record := s.records["k"]
-			paged += int(BoolToInt(record.Tree() != 0))
+			record := s.Records["k"]
+			paged += int(command.BoolToInt(record.Tree() != 0))
 		}
-		lacked, longer = lacked+s.lacked, longer+s.longer
+		lacked, longer = lacked+s.Lacked, longer+s.Longer
 	}
 	if require.IsFullScale(t) && (paged < 500 || lacked == 0 || longer == 0) {
 		t.Errorf("%d edits left a paged document, %d runs lacked pages, and %d were long", paged, lacked, longer)

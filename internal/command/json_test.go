@@ -1,27 +1,23 @@
-package command
+package command_test
 
 import (
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/test/keyspace"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-// tinyDocuments is a configuration in which a document of 65 bytes is paged.
-var tinyDocuments = tree.Config{
-	PageBytes: 32, FlatBytes: 64, BufferBytes: 64, CheckpointBytes: 200, CheckpointChanges: 8, MaxRecordBytes: 2000,
-	MaxDirtyNodes: 60, Work: 1 << 14, CacheBytes: 20_000,
-}
-
-// expectJSON runs a script of expectReplies on flat documents, and again with tiny pieces. The reply of the kind
+// expectJSON runs a script of ExpectReplies on flat documents, and again with tiny pieces. The reply of the kind
 // Either is written as [RESP2 RESP3].
 func expectJSON(t *testing.T, script string) {
 	t.Helper()
-	newPagedKeyspace(t, inMemory).expectReplies(script)
-	newPagedKeyspace(t, tinyDocuments).expectReplies(script)
+	keyspace.NewPaged(t, keyspace.InMemory).ExpectReplies(script)
+	keyspace.NewPaged(t, keyspace.TinyDocuments).ExpectReplies(script)
 }
 
 const noKey = "ERR could not perform this operation on a key that doesn't exist"
@@ -81,7 +77,7 @@ func TestJSONMSetIsAllOrNothing(t *testing.T) {
 		json.mset a $ {} b $ → ERR wrong number of arguments for 'json.mset' command
 		json.mset a $ {} b $.x 1 → ERR new objects must be created at the root
 		json.mset a $ {} b $ { → ERR EOF while parsing an object at line 1 column 1
-		json.mset a $ {} a $.x `+long+` a $.y `+long+` → `+ErrTooLong+`
+		json.mset a $ {} a $.x `+long+` a $.y `+long+` → `+command.ErrTooLong+`
 		json.mset a $ {"x":{}} a $.x 1 a $.x.y 2 a $..z 3 → ERR wrong static path
 		json.mset a $ {"x":[1]} a $.x [] a $.x[0] 2 → ERR array index out of range
 		set s 1 → OK
@@ -90,7 +86,7 @@ func TestJSONMSetIsAllOrNothing(t *testing.T) {
 		json.mset a $ {} b . [1] a $.x {} a $.x.y 2 → OK (new json.mset json.mset json.mset new json.mset)
 		json.mget a b . → [{"x":{"y":2}} [1]]
 		json.set a $.z `+long+` → OK
-		json.mset b $ 0 a $.x.y 3 a $.w `+long+` → `+ErrTooLong+`
+		json.mset b $ 0 a $.x.y 3 a $.w `+long+` → `+command.ErrTooLong+`
 		json.mget a b $..y → [[2] []]
 		json.mset a $.z 1 a $.w `+long+` a $.w 2 → OK
 		json.mget a b . → [{"x":{"y":2},"z":1,"w":2} [1]]`)
@@ -108,33 +104,33 @@ func TestJSONMSetSkipsPathsWithoutParent(t *testing.T) {
 }
 
 func TestJSONRestoreNeedsTheFormatLevel(t *testing.T) {
-	s := newPagedKeyspace(t, inMemory)
-	s.do("json.set", "source", "$", `{"a":1}`)
-	payload := s.doOnly("dump", "source")
-	s.do("set", "old", "value", "px", "500")
-	s.level = kv.LevelCollections
+	s := keyspace.NewPaged(t, keyspace.InMemory)
+	s.Do("json.set", "source", "$", `{"a":1}`)
+	payload := s.DoOnly("dump", "source")
+	s.Do("set", "old", "value", "px", "500")
+	s.Level = kv.LevelCollections
 	for _, key := range []string{"new", "old"} {
-		reply, events := s.do("restore", key, "0", payload, "replace")
+		reply, events := s.Do("restore", key, "0", payload, "replace")
 		if !strings.HasPrefix(reply, "UPGRADE ") || !strings.Contains(reply, "dsctl upgrade-format") || events != "" {
 			t.Errorf("%s: the reply is %q, and the events are %q", key, reply, events)
 		}
 	}
-	s.expectReplies(`
+	s.ExpectReplies(`
 		exists new → 0
 		get old → value
 		pttl old → 500`)
-	s.level = kv.LevelDocuments
-	require.Equal(t, s.doOnly("restore", "old", "0", payload, "replace"), "OK")
-	require.Equal(t, s.doOnly("json.get", "old"), `{"a":1}`)
+	s.Level = kv.LevelDocuments
+	require.Equal(t, s.DoOnly("restore", "old", "0", payload, "replace"), "OK")
+	require.Equal(t, s.DoOnly("json.get", "old"), `{"a":1}`)
 }
 
 func TestJSONDeleteOfTheLastMember(t *testing.T) {
 	long := `{"a":"` + strings.Repeat("x", 200) + `","b":1}`
 	for level, want := range map[kv.FormatLevel]string{kv.LevelDocuments: "1", kv.LevelSites: "0"} {
-		for _, cfg := range []tree.Config{inMemory, tinyDocuments} {
-			s := newPagedKeyspace(t, cfg)
-			s.level = level
-			s.expectReplies(`
+		for _, cfg := range []tree.Config{keyspace.InMemory, keyspace.TinyDocuments} {
+			s := keyspace.NewPaged(t, cfg)
+			s.Level = level
+			s.ExpectReplies(`
 				json.set k $ ` + long + ` → OK
 				json.del k $.b → 1
 				json.forget k .a → 1 (json.del)
@@ -207,7 +203,7 @@ func TestJSONArrays(t *testing.T) {
 		json.arrappend k $.a 7 x → ERR expected value at line 1 column 1
 		json.arrinsert k $..a 3 0 → ERR index out of bounds
 		json.arrinsert k $..a -3 0 → ERR index out of bounds
-		json.arrinsert k $..a x 0 → `+ErrNotInteger+`
+		json.arrinsert k $..a x 0 → `+command.ErrNotInteger+`
 		json.arrinsert k ..a -1 8 9 → 7 (json.arrinsert)
 		json.get k $..a → [[7,8,9,"s"],[1,1.0,{"x":1,"y":[2]},7,8,9,"s"],"a_string_that_makes_it_long"]
 		json.arrlen k $..a → [4 7 nil]
@@ -267,10 +263,10 @@ func TestJSONScalarsAndObjects(t *testing.T) {
 		json.resp k .o → [{ i x " [[]]
 		json.resp k $['i','f','t','z'] → [6 6 true nil]
 		json.debug memory k .o → 17`)
-	s := newPagedKeyspace(t, inMemory)
-	s.do("json.set", "k", "$", "1")
+	s := keyspace.NewPaged(t, keyspace.InMemory)
+	s.Do("json.set", "k", "$", "1")
 	for _, command := range []string{"json.strlen k", `json.strappend k 1`} {
-		got, _ := s.do(strings.Fields(command)...)
+		got, _ := s.Do(strings.Fields(command)...)
 		if !strings.HasPrefix(got, "WRONGTYPE wrong type of path value - expected string but found ") {
 			t.Errorf("%s: %s", command, got)
 		}
@@ -284,16 +280,16 @@ func TestJSONLimitsChangeNothing(t *testing.T) {
 	expectJSON(t, `
 		json.set k $ `+nested(129)+` → `+tooDeep+` at line 1 column 129
 		json.set k $ `+nested(128)+` → OK
-		json.set k $ [`+strings.Repeat("1e15,", 100)+`1] → `+ErrTooLong+`
+		json.set k $ [`+strings.Repeat("1e15,", 100)+`1] → `+command.ErrTooLong+`
 		json.set k $ {"a":[0],"b":{},"c":{},"d":{},"s":["","",""]} → OK
 		json.set k $.a `+nested(128)+` → `+tooDeep+`
 		json.set k $.b.new `+nested(127)+` → `+tooDeep+`
 		json.merge k $.b {"x":`+nested(127)+`} → `+tooDeep+`
 		json.arrappend k $.a `+nested(127)+` → `+tooDeep+`
-		json.set k $.* `+long+` → `+ErrTooLong+`
-		json.merge k $.* {"x":`+long+`} → `+ErrTooLong+`
-		json.strappend k $.s[*] `+long+` → `+ErrTooLong+`
-		json.arrinsert k $.* 0 `+long+` `+long+` → `+ErrTooLong+`
+		json.set k $.* `+long+` → `+command.ErrTooLong+`
+		json.merge k $.* {"x":`+long+`} → `+command.ErrTooLong+`
+		json.strappend k $.s[*] `+long+` → `+command.ErrTooLong+`
+		json.arrinsert k $.* 0 `+long+` `+long+` → `+command.ErrTooLong+`
 		json.get k → {"a":[0],"b":{},"c":{},"d":{},"s":["","",""]}
 		json.arrappend k $.a `+nested(126)+` → [2]`)
 }
@@ -362,7 +358,7 @@ func TestJSONReportsOfOtherServers(t *testing.T) {
 			json.arrpop k . → nil`,
 		"Dragonfly 5025: ARRPOP with a word for its index": `
 			json.set k $ [1] → OK
-			json.arrpop k $ expand → ` + ErrNotInteger + `
+			json.arrpop k $ expand → ` + command.ErrNotInteger + `
 			json.arrpop k format expand $ → ERR the option FORMAT is not supported`,
 	} {
 		t.Run(report, func(t *testing.T) { expectJSON(t, script) })
@@ -370,19 +366,19 @@ func TestJSONReportsOfOtherServers(t *testing.T) {
 }
 
 func TestJSONGetOfManyValues(t *testing.T) {
-	list := "[" + strings.ReplaceAll(numbered("#", 0, maxKeptParts), " ", ",") + "]"
-	s := newPagedKeyspace(t, inMemory)
-	s.maxValue = 1 << 20
-	s.expectReplies(`
+	list := "[" + strings.ReplaceAll(keyspace.Numbered("#", 0, command.MaxKeptParts), " ", ",") + "]"
+	s := keyspace.NewPaged(t, keyspace.InMemory)
+	s.MaxValue = 1 << 20
+	s.ExpectReplies(`
 		json.set k $ ` + list + ` → OK
 		json.get k $.* → ` + list + `
 		json.get k $[0] $.* → {"$[0]":[0],"$.*":` + list + `}`)
 }
 
 func TestPagedJSONMovesWithItsKey(t *testing.T) {
-	list := strings.ReplaceAll(numbered("#", 0, 60), " ", ",")
-	s := newPagedKeyspace(t, tinyDocuments)
-	s.expectReplies(`
+	list := strings.ReplaceAll(keyspace.Numbered("#", 0, 60), " ", ",")
+	s := keyspace.NewPaged(t, keyspace.TinyDocuments)
+	s.ExpectReplies(`
 		json.set a $ {"n":0,"list":[` + list + `]} → OK
 		pexpire a 500 → 1
 		json.numincrby a .n 1 → [1 [1]]
@@ -393,29 +389,23 @@ func TestPagedJSONMovesWithItsKey(t *testing.T) {
 		json.get b .list → [` + list + `]
 		pttl b → 500
 		pttl c → 500`)
-	b, c := s.records["b"], s.records["c"]
+	b, c := s.Records["b"], s.Records["c"]
 	if b.Tree() == 0 || c.Tree() == 0 || b.Tree() == c.Tree() {
 		t.Errorf("the trees are %d and %d", b.Tree(), c.Tree())
 	}
-	s.do("json.set", "c", "$", s.doOnly("json.get", "c"))
-	c = s.records["c"]
+	s.Do("json.set", "c", "$", s.DoOnly("json.get", "c"))
+	c = s.Records["c"]
 	require.Equal(t, c.Tree(), 0)
 }
 
-// doOnly is like do, without the events.
-func (s *pagedKeyspace) doOnly(words ...string) string {
-	reply, _ := s.do(words...)
-	return reply
-}
-
 // newLargeDocument returns a keyspace whose key k is a paged document of about 5 MB, and its length.
-func newLargeDocument(t *testing.T) (s *pagedKeyspace, length int) {
+func newLargeDocument(t *testing.T) (s *keyspace.Paged, length int) {
 	item := `{"id":#,"tags":["a","b"],"text":"` + strings.Repeat("x", 200) + `"}`
-	text := `{"small":{},"items":[` + strings.ReplaceAll(numbered(item, 0, 21_000), " ", ",") + `]}`
-	s = newPagedKeyspace(t, tree.DefaultConfig())
-	s.maxValue = 16 << 20
-	require.Equal(t, s.doOnly("json.set", "k", "$", text), "OK")
-	require.Equal(t, s.doOnly("json.set", "k", "$.small.n", "0"), "OK")
+	text := `{"small":{},"items":[` + strings.ReplaceAll(keyspace.Numbered(item, 0, 21_000), " ", ",") + `]}`
+	s = keyspace.NewPaged(t, tree.DefaultConfig())
+	s.MaxValue = 16 << 20
+	require.Equal(t, s.DoOnly("json.set", "k", "$", text), "OK")
+	require.Equal(t, s.DoOnly("json.set", "k", "$.small.n", "0"), "OK")
 	return s, len(text)
 }
 
@@ -425,7 +415,7 @@ func TestJSONUpdateWritesWhatItTouches(t *testing.T) {
 	const copies, limit, repetitions = 5, 100_000, 10
 	s, _ := newLargeDocument(t)
 	pageBytes := func() (bytes int) {
-		for _, page := range s.pages {
+		for _, page := range s.Pages {
 			bytes += len(page)
 		}
 		return bytes
@@ -439,11 +429,11 @@ func TestJSONUpdateWritesWhatItTouches(t *testing.T) {
 		written, count := -pageBytes(), 0
 		for i := range repetitions {
 			for command := range strings.SplitSeq(strings.ReplaceAll(commands, "#", strconv.Itoa(i*2003)), ";") {
-				reply := s.doOnly(strings.Fields(command)...)
+				reply := s.DoOnly(strings.Fields(command)...)
 				if strings.HasPrefix(reply, "ERR") || reply == "nil" {
 					t.Fatalf("%s: %s", command, reply)
 				}
-				written, count = written+len(s.records["k"].Value), count+1
+				written, count = written+len(s.Records["k"].Value), count+1
 			}
 		}
 		written += pageBytes()
@@ -468,10 +458,10 @@ func TestJSONCommandsAreSlicedAndReserveMemory(t *testing.T) {
 		{`json.get k $.items[?(@.text=~"x*y")]`, 20},
 		{`json.merge k $..* {"new":1}`, 4},
 	} {
-		s.reserved = 0
-		reply := s.doOnly(strings.Fields(c.command)...)
-		if strings.HasPrefix(reply, "ERR") || s.pauses < c.passes*length>>20 || s.reserved < length+len(reply)/2 {
-			t.Errorf("%s: %d pauses, %d bytes reserved, reply %.50s", c.command, s.pauses, s.reserved, reply)
+		s.Reserved = 0
+		reply := s.DoOnly(strings.Fields(c.command)...)
+		if strings.HasPrefix(reply, "ERR") || s.Pauses < c.passes*length>>20 || s.Reserved < length+len(reply)/2 {
+			t.Errorf("%s: %d pauses, %d bytes reserved, reply %.50s", c.command, s.Pauses, s.Reserved, reply)
 		}
 	}
 }

@@ -1,14 +1,15 @@
-package command
+package command_test
 
 import (
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/test/keyspace"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 func TestEventsOfOverwrittenKeys(t *testing.T) {
-	s := newPagedKeyspace(t, tinyDocuments)
-	s.expectReplies(`
+	s := keyspace.NewPaged(t, keyspace.TinyDocuments)
+	s.ExpectReplies(`
 		set k 1 → OK (new set)
 		set k 2 → OK (overwritten set)
 		set k 3 nx → nil ()
@@ -26,7 +27,7 @@ func TestEventsOfOverwrittenKeys(t *testing.T) {
 		rename s k → OK (rename_from new rename_to overwritten)
 		rename k s → OK (rename_from new rename_to)
 		sunionstore s none → 0 (del)`)
-	s.do("set", "k", "v")
-	_, events := s.do("restore", "k", "0", s.doOnly("dump", "k"), "replace")
+	s.Do("set", "k", "v")
+	_, events := s.Do("restore", "k", "0", s.DoOnly("dump", "k"), "replace")
 	require.Equal(t, events, "new restore overwritten")
 }

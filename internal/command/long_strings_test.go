@@ -1,4 +1,4 @@
-package command
+package command_test
 
 import (
 	"fmt"
@@ -7,8 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/test/keyspace"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -18,45 +20,45 @@ func TestLimitOfPartialWrites(t *testing.T) {
 		level               kv.FormatLevel
 		longStrings, admits bool
 	}{{kv.LevelSites, true, true}, {kv.LevelDocuments, true, false}, {kv.LevelSites, false, false}} {
-		s := newPagedKeyspace(t, tree.DefaultConfig())
-		s.level, s.longStrings, s.maxValue = c.level, c.longStrings, 100_000
-		s.do("setrange", "full", "99999", "x")
+		s := keyspace.NewPaged(t, tree.DefaultConfig())
+		s.Level, s.LongStrings, s.MaxValue = c.level, c.longStrings, 100_000
+		s.Do("setrange", "full", "99999", "x")
 		for _, write := range append(writes, "append full x") {
-			reply, _ := s.do(strings.Fields(write)...)
+			reply, _ := s.Do(strings.Fields(write)...)
 			require.Equal(t, strings.HasPrefix(reply, "ERR"), !c.admits)
-			require.Equal(t, strings.HasSuffix(reply, maxValueAdvice), !c.admits)
+			require.Equal(t, strings.HasSuffix(reply, command.MaxValueAdvice), !c.admits)
 		}
 	}
 }
 
 // No command but GET needs time or memory for the gap.
 func TestLongestString(t *testing.T) {
-	s := newPagedKeyspace(t, tree.DefaultConfig())
-	s.longStrings, s.maxValue = true, 100_000
-	s.do("setbit", "k", "5", "1")
-	s.do("setbit", "k", "4294967295", "1")
+	s := keyspace.NewPaged(t, tree.DefaultConfig())
+	s.LongStrings, s.MaxValue = true, 100_000
+	s.Do("setbit", "k", "5", "1")
+	s.Do("setbit", "k", "4294967295", "1")
 	for _, c := range [][2]string{
 		{"strlen k", "536870912"},
 		{"bitcount k", "2"},
 		{"bitpos k 1 1", "4294967295"},
 		{"bitpos k 0 1000", "8000"},
-		{"append k x", errBeyondRedis},
-		{"bitfield k set u8 4294967295 1", ErrBitOffset},
-		{"setrange k 536870911 xx", errBeyondRedis},
+		{"append k x", command.ErrBeyondRedis},
+		{"bitfield k set u8 4294967295 1", command.ErrBitOffset},
+		{"setrange k 536870911 xx", command.ErrBeyondRedis},
 		{"delex k ifeq x", "0"},
 	} {
-		reply, _ := s.do(strings.Fields(c[0])...)
+		reply, _ := s.Do(strings.Fields(c[0])...)
 		require.Equal(t, reply, c[1])
-		require.Equal(t, s.pauses, 0)
-		require.Equal(t, s.reserved, 0)
+		require.Equal(t, s.Pauses, 0)
+		require.Equal(t, s.Reserved, 0)
 	}
 }
 
 // A result of BITOP above MaxValue is paged, and has the bytes of a flat one.
 func TestLongBitOpEqualsFlatOne(t *testing.T) {
 	f := syntaxFuzzer{Rand: rand.New(rand.NewPCG(1, 0))}
-	long, flat := newPagedKeyspace(t, tinyPieces(64)), newPagedKeyspace(t, inMemory)
-	long.longStrings, long.maxValue, flat.maxValue = true, 700, 1<<20
+	long, flat := keyspace.NewPaged(t, keyspace.TinyPieces(64)), keyspace.NewPaged(t, keyspace.InMemory)
+	long.LongStrings, long.MaxValue, flat.MaxValue = true, 700, 1<<20
 	pagedResults := 0
 	for range 3000 {
 		words := drawStringCommand(&f)
@@ -65,13 +67,13 @@ func TestLongBitOpEqualsFlatOne(t *testing.T) {
 		default:
 			words = []string{"get", f.pick("a", "b", "c")}
 		}
-		got, gotEvents := long.do(words...)
-		want, events := flat.do(words...)
+		got, gotEvents := long.Do(words...)
+		want, events := flat.Do(words...)
 		if got != want || gotEvents != events {
 			t.Fatalf("%q\nlong %.300q (%s)\nflat %.300q (%s)", words, got, gotEvents, want, events)
 		}
-		if words[0] == "bitop" && flat.records[words[2]].Length > 700 {
-			require.Equal(t, long.records[words[2]].Type, kv.TypePagedString)
+		if words[0] == "bitop" && flat.Records[words[2]].Length > 700 {
+			require.Equal(t, long.Records[words[2]].Type, kv.TypePagedString)
 			pagedResults++
 		}
 	}
@@ -90,28 +92,28 @@ var wholeWrites = []string{
 func TestLongWritesEqualFlatOnes(t *testing.T) {
 	const maxValue = 12
 	for seed := range require.Seeds(t, uint64(4)) {
-		f, cfg := syntaxFuzzer{Rand: rand.New(rand.NewPCG(seed, 0))}, tinyPieces(64)
-		long, flat := newPagedKeyspace(t, cfg), newPagedKeyspace(t, inMemory)
-		long.longStrings, long.maxValue, flat.maxValue = true, maxValue, 1<<20
+		f, cfg := syntaxFuzzer{Rand: rand.New(rand.NewPCG(seed, 0))}, keyspace.TinyPieces(64)
+		long, flat := keyspace.NewPaged(t, cfg), keyspace.NewPaged(t, keyspace.InMemory)
+		long.LongStrings, long.MaxValue, flat.MaxValue = true, maxValue, 1<<20
 		pagedBy := map[string]bool{}
 		for range 3000 {
-			long.drawLag(f.Rand, cfg)
-			long.now, flat.now = long.now+1, flat.now+1
+			long.DrawLag(f.Rand, cfg)
+			long.Now, flat.Now = long.Now+1, flat.Now+1
 			words, isWhole := drawStringCommand(&f), f.IntN(3) == 0
 			if isWhole {
 				words = fillStringCommand(&f, f.pick(wholeWrites...))
 			} else if words[0] == "lcs" || f.IntN(5) == 0 { // MaxValue limits the table of LCS
 				words = fillStringCommand(&f, f.pick("del $key $key", "hset $key field v"))
 			}
-			got, gotEvents := long.do(words...)
-			want, events := flat.do(words...)
+			got, gotEvents := long.Do(words...)
+			want, events := flat.Do(words...)
 			if got != want || gotEvents != events {
 				t.Fatalf("seed %d: %.200q\nlong %.300q (%s)\nflat %.300q (%s)", seed, words, got, gotEvents, want, events)
 			}
-			for key, r := range long.committed {
+			for key, r := range long.Committed {
 				if isWhole && r.Writes > 0 && r.Live {
 					isPaged := r.Type == kv.TypePagedString
-					require.Equal(t, isPaged, flat.records[key].Length > maxValue)
+					require.Equal(t, isPaged, flat.Records[key].Length > maxValue)
 					pagedBy[words[0]] = pagedBy[words[0]] || isPaged
 				}
 			}
@@ -124,49 +126,49 @@ func TestLongWritesEqualFlatOnes(t *testing.T) {
 func TestWholeStringStaysFlatWithoutLongStrings(t *testing.T) {
 	for level, longStrings := range map[kv.FormatLevel]bool{kv.LevelDocuments: true, kv.LevelSites: false} {
 		s := newLongKeyspace(t)
-		s.level, s.longStrings = level, longStrings
-		s.call("set k", strings.Repeat("x", 100_001))
-		require.Equal(t, s.records["k"].Type, kv.TypeString)
+		s.Level, s.LongStrings = level, longStrings
+		s.Call("set k", strings.Repeat("x", 100_001))
+		require.Equal(t, s.Records["k"].Type, kv.TypeString)
 	}
 }
 
 // Whichever page is lost, the other bytes of a long string keep their offsets, and its gaps need no memory.
 func TestSalvageOfALongString(t *testing.T) {
 	const stretches, distance = 40, 13_000_000
-	s, text := newPagedKeyspace(t, tree.DefaultConfig()), strings.Repeat("\xff", 1000)
-	s.longStrings, s.maxValue = true, 100_000
+	s, text := keyspace.NewPaged(t, tree.DefaultConfig()), strings.Repeat("\xff", 1000)
+	s.LongStrings, s.MaxValue = true, 100_000
 	for i := range stretches {
-		s.do("setrange", "k", strconv.Itoa((i+1)*distance), text)
+		s.Do("setrange", "k", strconv.Itoa((i+1)*distance), text)
 	}
-	s.call("pexpire k 100")
-	whole, salvaged := s.records["k"], 0
-	for lost := range s.lastID + 1 {
-		page := s.pages[lost]
+	s.Call("pexpire k 100")
+	whole, salvaged := s.Records["k"], 0
+	for lost := range s.LastID + 1 {
+		page := s.Pages[lost]
 		if page == nil {
 			continue
 		}
-		delete(s.pages, lost)
-		s.dropCache(s.cache.Config)
-		r, e := new(forkRecord(whole)), &Env{Trees: &tree.Reader{Cache: s.cache, Host: s}}
-		reply := formatAggregate(Salvage.Run(r, &Args{}, e))
-		s.commit(map[string]*Record{"k": r})
+		delete(s.Pages, lost)
+		s.DropCache(s.Cache.Config)
+		r, e := new(whole), &command.Env{Trees: &tree.Reader{Cache: s.Cache, Host: s}}
+		reply := keyspace.Format(command.Salvage.Run(r, &command.Args{}, e))
+		s.Commit(map[string]*command.Record{"k": r})
 		e.Trees.ReleaseCheckpoints()
 		if r.Writes > 0 && r.Live {
 			salvaged++
 			kept := 0
 			for i := range stretches {
-				kept += strings.Count(s.call(fmt.Sprintf("getrange k %d %d", (i+1)*distance, (i+1)*distance+len(text)-1)), "\xff")
+				kept += strings.Count(s.Call(fmt.Sprintf("getrange k %d %d", (i+1)*distance, (i+1)*distance+len(text)-1)), "\xff")
 			}
-			if missing := stretches*len(text) - kept; missing == 0 || missing > 2*s.cache.PageBytes {
+			if missing := stretches*len(text) - kept; missing == 0 || missing > 2*s.Cache.PageBytes {
 				t.Fatalf("without page %d: %s, and %d bytes are missing", lost, reply, missing)
 			}
-			require.Equal(t, s.call("bitcount k"), strconv.Itoa(8*kept))
-			require.Equal(t, s.reserved, 0)
+			require.Equal(t, s.Call("bitcount k"), strconv.Itoa(8*kept))
+			require.Equal(t, s.Reserved, 0)
 			require.Equal(t, r.Type, kv.TypePagedString)
-			require.Equal(t, s.call("pttl k"), "100")
-			require.Equal(t, s.call("setbit k 4294967295 1"), "0")
+			require.Equal(t, s.Call("pttl k"), "100")
+			require.Equal(t, s.Call("setbit k 4294967295 1"), "0")
 		}
-		s.pages[lost] = page
+		s.Pages[lost] = page
 	}
 	require.Equal(t, salvaged > 5, true)
 }
@@ -174,9 +176,9 @@ func TestSalvageOfALongString(t *testing.T) {
 // An earlier release can't read these values, so their writes must keep the store from returning to it.
 func TestWritesNameTheLevelThatTheyNeed(t *testing.T) {
 	source := newLongKeyspace(t)
-	source.call("setbit long 8000000 1")
-	source.call("xadd tracked idmp p a * f v")
-	source.call("xadd plain * f v")
+	source.Call("setbit long 8000000 1")
+	source.Call("xadd tracked idmp p a * f v")
+	source.Call("xadd plain * f v")
 	for _, c := range []struct {
 		before, write, dumped string
 		needsLevel            bool
@@ -198,14 +200,14 @@ func TestWritesNameTheLevelThatTheyNeed(t *testing.T) {
 	} {
 		s := newLongKeyspace(t)
 		if c.before != "" {
-			s.call(c.before)
+			s.Call(c.before)
 		}
 		var payload []string
 		if c.dumped != "" {
-			payload = append(payload, source.call("dump", c.dumped))
+			payload = append(payload, source.Call("dump", c.dumped))
 		}
-		reply := s.call(c.write, payload...)
-		if r := s.committed["k"]; r.Writes == 0 || (r.Level == kv.LevelSites) != c.needsLevel {
+		reply := s.Call(c.write, payload...)
+		if r := s.Committed["k"]; r.Writes == 0 || (r.Level == kv.LevelSites) != c.needsLevel {
 			t.Errorf("%+v replies %s, after %d writes that need the level %d", c, reply, r.Writes, r.Level)
 		}
 	}
@@ -213,14 +215,14 @@ func TestWritesNameTheLevelThatTheyNeed(t *testing.T) {
 
 // BITOP reuses one window, and skips those for which no source has a piece.
 func TestLongBitOpAcrossWindowsAndGaps(t *testing.T) {
-	cfg := tinyPieces(64)
-	long, flat := newPagedKeyspace(t, cfg), newPagedKeyspace(t, inMemory)
-	long.longStrings, long.maxValue, flat.maxValue = true, 100, 1<<20
-	window := (&pieces{size: cfg.PieceBytes()}).windowBytes()
+	cfg := keyspace.TinyPieces(64)
+	long, flat := keyspace.NewPaged(t, cfg), keyspace.NewPaged(t, keyspace.InMemory)
+	long.LongStrings, long.MaxValue, flat.MaxValue = true, 100, 1<<20
+	window := command.WindowBytes(cfg.PieceBytes())
 	run := func(words ...any) {
 		t.Helper()
 		line := fmt.Sprintln(words...)
-		if long.call(line) != flat.call(line) {
+		if long.Call(line) != flat.Call(line) {
 			t.Errorf("the replies differ: %s", line)
 		}
 	}
@@ -230,7 +232,7 @@ func TestLongBitOpAcrossWindowsAndGaps(t *testing.T) {
 	run("setrange c", 2*window, "other!")
 	run("setrange b", 4*window, "middle")
 	run("setrange a", 5*window+3, "end")
-	for _, op := range bitOperatorNames {
+	for _, op := range command.BitOperatorNames {
 		for _, sources := range []string{"a", "a b", "c b a"} {
 			run("set k old px 50")
 			run("bitop", op, "k", sources)

@@ -1,4 +1,4 @@
-package command
+package command_test
 
 import (
 	"fmt"
@@ -6,10 +6,12 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/test/keyspace"
 )
 
 func TestMSetEXErrors(t *testing.T) {
-	newPagedKeyspace(t, inMemory).expectReplies(`
+	keyspace.NewPaged(t, keyspace.InMemory).ExpectReplies(`
 		msetex 0 a 1 → ERR invalid numkeys value
 		msetex a 1 ex 1 → ERR invalid numkeys value
 		msetex 9223372036854775807 a 1 → ERR invalid numkeys value
@@ -30,8 +32,8 @@ func TestMSetEXAgainstModel(t *testing.T) {
 		value  string
 		expiry int64
 	}
-	rng, s, model := rand.New(rand.NewPCG(1, 0)), newPagedKeyspace(t, inMemory), map[string]entry{}
-	s.now = 10_000
+	rng, s, model := rand.New(rand.NewPCG(1, 0)), keyspace.NewPaged(t, keyspace.InMemory), map[string]entry{}
+	s.Now = 10_000
 	expiries := map[string]int64{"": 0, "keepttl": 0, "ex 5": 15_000, "px 7": 10_007, "exat 20": 20_000, "pxat 30000": 30_000, "exat 1": 1000}
 	options := []string{"", "keepttl", "ex 5", "px 7", "exat 20", "pxat 30000", "exat 1"}
 	for step := range 5000 {
@@ -54,10 +56,10 @@ func TestMSetEXAgainstModel(t *testing.T) {
 		if line += " " + condition + " " + option; want == "1" {
 			model = next
 		}
-		if got, _ := s.do(strings.Fields(line)...); got != want {
+		if got, _ := s.Do(strings.Fields(line)...); got != want {
 			t.Fatalf("%s: got %s, want %s", line, got, want)
 		}
-		for key, r := range s.records {
+		for key, r := range s.Records {
 			if e, exists := model[key]; r.Live != exists || string(r.Value) != e.value || r.Expiry != e.expiry {
 				t.Fatalf("after %s, %s is %q until %d, want %v", line, key, r.Value, r.Expiry, e)
 			}

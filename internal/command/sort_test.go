@@ -1,13 +1,16 @@
-package command
+package command_test
 
 import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/test/keyspace"
 )
 
 func TestSort(t *testing.T) {
-	newPagedKeyspace(t, inMemory).expectReplies(`
+	keyspace.NewPaged(t, keyspace.InMemory).ExpectReplies(`
 		rpush l 3 10 2 1 → 4
 		sort l → [1 2 3 10]
 		sort l alpha desc limit 1 2 → [2 10]
@@ -22,8 +25,8 @@ func TestSort(t *testing.T) {
 		llen l → 4
 		sort none store l → 0 (del)
 		sadd s b a → 2
-		sort s → ` + errSortWeight + `
-		sort s limit 0 0 store w1 → ` + errSortWeight + `
+		sort s → ` + command.ErrSortWeight + `
+		sort s limit 0 0 store w1 → ` + command.ErrSortWeight + `
 		sort s by nosort store w1 → 2 (overwritten type_changed sortstore)
 		sort_ro s store x → ERR syntax error
 		sort h2 → WRONGTYPE`)
@@ -31,18 +34,18 @@ func TestSort(t *testing.T) {
 
 // A sort that exceeds one batch takes several passes, and one that would take too many is refused.
 func TestSortInPasses(t *testing.T) {
-	defer func(bytes int) { sortBatchBytes = bytes }(sortBatchBytes)
-	sortBatchBytes = 10 * (sortItemOverhead + 3)
+	defer func(bytes int) { *command.SortBatchBytes = bytes }(*command.SortBatchBytes)
+	*command.SortBatchBytes = 10 * (command.SortItemOverhead + 3)
 	var shuffled []string
 	for i := range 400 {
 		shuffled = append(shuffled, fmt.Sprint(100+i*7%400))
 	}
-	newPagedKeyspace(t, inMemory).expectReplies(`
+	keyspace.NewPaged(t, keyspace.InMemory).ExpectReplies(`
 		rpush l ` + strings.Join(shuffled, " ") + ` → 400
-		sort l limit 5 315 → [` + numbered("#", 105, 420) + `]
+		sort l limit 5 315 → [` + keyspace.Numbered("#", 105, 420) + `]
 		sort l by none* alpha limit 0 35 → [` + strings.Join(shuffled[:35], " ") + `]
-		sort l limit 5 316 → ` + errSortTooLarge + `
-		sort l store l → ` + errSortTooLarge + `
+		sort l limit 5 316 → ` + command.ErrSortTooLarge + `
+		sort l store l → ` + command.ErrSortTooLarge + `
 		lindex l 1 → 107`)
 }
 
@@ -55,7 +58,7 @@ func TestSortInCluster(t *testing.T) {
 		for word := range strings.FieldsSeq("sort {a}list " + options) {
 			argv = append(argv, []byte(word))
 		}
-		if text := checkSortSlots(argv); (text == "") != allowed {
+		if text := command.CheckSortSlots(argv); (text == "") != allowed {
 			t.Errorf("%s: %q", options, text)
 		}
 	}

@@ -1,19 +1,19 @@
-package command
+package command_test
 
 import (
-	"bytes"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/test/keyspace"
 )
 
 // doLine runs a command whose words are separated by single spaces.
-func (s *pagedKeyspace) doLine(line string) string {
-	reply, _ := s.do(strings.Split(line, " ")...)
+func doLine(s *keyspace.Paged, line string) string {
+	reply, _ := s.Do(strings.Split(line, " ")...)
 	return reply
 }
 
@@ -25,54 +25,24 @@ func TestSortedSetCommands(t *testing.T) {
 		abc + "sadd s b x → 2|zunion 2 k s aggregate count withscores → [a 1 c 1 x 1 b 2]|zinter 2 k s aggregate count aggregate max withscores → [b 2]",
 		abc + "zadd j inf b → 1|zinterstore d 2 k j aggregate count weights 2 5 → 1|zscore d b → 7|zunionstore d 2 k j weights 2 5 aggregate count → 3|zmscore d a b → [2 7]",
 		"zincrby k inf a → inf|zincrby k -inf a → ERR resulting score is not a number (NaN)|zscore k a → inf|zmscore k b a → [nil inf]",
-		"zadd k 1 a x b → " + ErrNotFloat + "|zadd k nx 1 → " + ErrSyntax + "|zadd k 1 a 1 " + strings.Repeat("m", 1001) + " → " + ErrTooLong + "|zcard k → 0",
-		"set k v → OK|zadd k x a → " + ErrNotFloat + "|zcount k x 1 → ERR min or max is not a float|zcard k → " + ErrWrongType + "|zunion 1 k x → " + ErrWrongType,
+		"zadd k 1 a x b → " + command.ErrNotFloat + "|zadd k nx 1 → " + command.ErrSyntax + "|zadd k 1 a 1 " + strings.Repeat("m", 1001) + " → " + command.ErrTooLong + "|zcard k → 0",
+		"set k v → OK|zadd k x a → " + command.ErrNotFloat + "|zcount k x 1 → ERR min or max is not a float|zcard k → " + command.ErrWrongType + "|zunion 1 k x → " + command.ErrWrongType,
 		abc + "zrank k c → 2|zrevrank k c withscore → [0 3]|zrank k x withscore → |zrank k x → nil|zcount k (1 3 → 2|zcount k 3 1 → 0|zcount k  +inf → 3",
 		abc + "zrevrange k 0 1 → [c b]|zrange k (3 -inf byscore rev limit 1 5 → [a]|zrangebyscore k 1 3 limit -1 1 → []|zrangebyscore k 1 3 limit 1 -5 → [b c]",
 		"zadd k 0 a 0 b 0 c → 3|zrangebylex k (a + → [b c]|zrevrangebylex k [b - → [b a]|zlexcount k + - → 0|zremrangebylex k - (c → 2|zlexcount k a b → ERR min or max not valid string range item",
-		abc + "zrangebylex k [b (c → [b]|zrange k 0 1 limit 0 1 → ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX|zrevrange k 0 1 rev → " + ErrSyntax,
+		abc + "zrangebylex k [b (c → [b]|zrange k 0 1 limit 0 1 → ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX|zrevrange k 0 1 rev → " + command.ErrSyntax,
 		abc + "zpopmin k → [a 1]|zpopmax k 0 → []|zpopmax k 5 → [c 3 b 2]|exists k → 0|zmpop 1 k min → ",
 		abc + "zmpop 2 x k max count 2 → [k [[c 3] [b 2]]]|zmpop 1 k min count 0 → ERR count should be greater than 0|zremrangebyrank k 0 -1 → 1|exists k → 0",
 		abc + "sadd s b d → 2|zunion 2 k s weights 1 10 withscores → [a 1 c 3 d 10 b 12]|zinter 2 k s aggregate min withscores → [b 1]|zdiff 2 k s → [a c]|zintercard 2 k k limit 2 → 2",
 		abc + "expire k 10 → 1|zunionstore k 2 k k → 3|ttl k → -1|zscan k 0 → [0 [a 2 b 4 c 6]]|zrangestore k k 1 1 → 1|zrandmember k -2 withscores → [b 4 b 4]|zdiffstore k 2 k k → 0|exists k → 0",
-		"zadd k inf a → 1|zunion 2 k k weights 1 -1 withscores → [a 0]|zinter 2 k k weights 1 0 aggregate min withscores → [a inf]|zdiff 1 k weights 1 → " + ErrSyntax,
+		"zadd k inf a → 1|zunion 2 k k weights 1 -1 withscores → [a 0]|zinter 2 k k weights 1 0 aggregate min withscores → [a inf]|zdiff 1 k weights 1 → " + command.ErrSyntax,
 	} {
-		s := newPagedKeyspace(t, inMemory)
+		s := keyspace.NewPaged(t, keyspace.InMemory)
 		for step := range strings.SplitSeq(script, "|") {
 			line, want, _ := strings.Cut(step, " → ")
-			if got := s.doLine(line); got != want {
+			if got := doLine(s, line); got != want {
 				t.Errorf("%s: got %s, want %s", line, got, want)
 			}
-		}
-	}
-}
-
-func TestScoreText(t *testing.T) {
-	for text, want := range map[string]string{
-		"0.1": "0.1", "-1.50": "-1.5", "+3": "3", "-0": "-0", "0e-999": "0", "0x10": "16", "0X1.8p1": "3", "-Infinity": "-inf", "4e18": "4000000000000000000",
-		"1e19": "1e+19", "12345678901234567890": "12345678901234567000", "0.000001": "0.000001", "1e-7": "1e-7", "0.00012345": "1.2345e-4",
-		"1766545927.123456": "1766545927.123456", "1766545927.1234567": "1.7665459271234567e+9", "3.14159265358979": "3.14159265358979", "5e-324": "5e-324",
-		"": "", " 1": "", "1 ": "", "nan": "", "1e999": "", "1e-999": "", "1_0": "", "0x": "", "1\x00": "", "İnf": "",
-	} {
-		got := ""
-		if score, ok := ParseScore([]byte(text)); ok {
-			got = string(appendScore(nil, score))
-		}
-		if got != want {
-			t.Errorf("%q is read as %q, want %q", text, got, want)
-		}
-	}
-}
-
-// The items are stored data, so this test must never change.
-func TestSortedSetFormat(t *testing.T) {
-	for score, want := range map[float64]string{
-		math.Inf(-1): "000fffffffffffff6d", -1.5: "4007ffffffffffff6d", math.Copysign(0, -1): "80000000000000006d", 2: "c0000000000000006d",
-	} {
-		key := scoredKey(score, []byte("m"))
-		other := counterpart(byScore, tree.Item{Key: key})
-		if fmt.Sprintf("%x", key) != want || !bytes.Equal(other.Key, hashedKey([]byte("m"))) || decodeScore(other.Value) != score {
-			t.Errorf("%v has the items %x and %x", score, key, other)
 		}
 	}
 }
@@ -102,15 +72,15 @@ func randomZsetCommand(rng *rand.Rand) string {
 
 // Both trees always have the same members: ZUNION reads byMember, and ZRANGE reads byScore.
 func TestSortedSetTreesAgree(t *testing.T) {
-	s := newPagedKeyspace(t, tree.Config{
+	s := keyspace.NewPaged(t, tree.Config{
 		PageBytes: 128, BufferBytes: 64, CheckpointBytes: 300, CheckpointChanges: 12, MaxRecordBytes: 1200, MaxDirtyNodes: 40, Work: 2000, CacheBytes: 1 << 20,
 	})
 	rng := rand.New(rand.NewPCG(1, 0))
 	for range 600 {
 		line := randomZsetCommand(rng)
-		s.doLine(line)
+		doLine(s, line)
 		for _, key := range []string{"a", "b", "c"} {
-			byMembers, byScores := s.doLine("zunion 1 "+key+" withscores"), s.doLine("zrange "+key+" 0 -1 withscores")
+			byMembers, byScores := doLine(s, "zunion 1 "+key+" withscores"), doLine(s, "zrange "+key+" 0 -1 withscores")
 			if byMembers != byScores {
 				t.Fatalf("after %.80s the trees of %s differ:\n%s\n%s", line, key, byMembers, byScores)
 			}

@@ -1,4 +1,4 @@
-package command
+package command_test
 
 import (
 	"encoding/hex"
@@ -8,15 +8,17 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/rdb"
 	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/test/keyspace"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // describeProducers returns the values of the fields that XINFO STREAM has for producers.
-func (s *pagedKeyspace) describeProducers(key string) string {
-	info, _ := s.do("xinfo", "stream", key)
+func describeProducers(s *keyspace.Paged, key string) string {
+	info, _ := s.Do("xinfo", "stream", key)
 	words := strings.Fields(info)
 	at := slices.Index(words, "idmp-duration")
 	if at < 0 {
@@ -26,27 +28,27 @@ func (s *pagedKeyspace) describeProducers(key string) string {
 		words[at+1], words[at+3], words[at+5], words[at+7], words[at+9], words[at+11])
 }
 
-func (s *pagedKeyspace) expectProducers(key, want string) {
-	s.t.Helper()
-	if got := s.describeProducers(key); got != want {
-		s.t.Errorf("%s has %s, want %s", key, got, want)
+func expectProducers(s *keyspace.Paged, key, want string) {
+	s.T.Helper()
+	if got := describeProducers(s, key); got != want {
+		s.T.Errorf("%s has %s, want %s", key, got, want)
 	}
 }
 
 func TestIdempotentAdd(t *testing.T) {
-	s := newPagedKeyspace(t, inMemory)
-	s.now = 1000
-	s.expectReplies(`
+	s := keyspace.NewPaged(t, keyspace.InMemory)
+	s.Now = 1000
+	s.ExpectReplies(`
 		xadd s nomkstream idmp p a * f v → nil
-		xadd s idmp p * f v → ` + errStreamID + `
-		xadd s idmp p a 1-1 f v → ` + errPairNeedsID + `
-		xadd s idmpauto p 1-* f v → ` + errPairNeedsID + `
-		xadd s idmp p a idmpauto p * f v → ` + errPairRepeated + `
-		xadd s idmp p ` + strings.Repeat("a", maxGroupName+1) + ` * f v → ` + errPairName + `
-		xadd s idmp p a * f → ` + ArityError("xadd") + `
+		xadd s idmp p * f v → ` + command.ErrStreamID + `
+		xadd s idmp p a 1-1 f v → ` + command.ErrPairNeedsID + `
+		xadd s idmpauto p 1-* f v → ` + command.ErrPairNeedsID + `
+		xadd s idmp p a idmpauto p * f v → ` + command.ErrPairRepeated + `
+		xadd s idmp p ` + strings.Repeat("a", command.MaxGroupName+1) + ` * f v → ` + command.ErrPairName + `
+		xadd s idmp p a * f → ` + command.ArityError("xadd") + `
 		xadd s * f v → 1000-0`)
-	s.expectProducers("s", "none")
-	s.expectReplies(`
+	expectProducers(s, "s", "none")
+	s.ExpectReplies(`
 		xadd s idmp p a * f v → 1000-1 (xadd)
 		xadd s maxlen 0 idmp p a * other fields → 1000-1 ()
 		xlen s → 2
@@ -56,9 +58,9 @@ func TestIdempotentAdd(t *testing.T) {
 		xadd s idmpauto p * b 2 a 1 → 1000-3
 		xadd s idmpauto p * a 2 b 1 → 1000-4
 		xadd s idmpauto p * a1 b 2 x → 1000-5`)
-	s.expectProducers("s", "100 s, 100 each: 2 producers, 5 pairs, 5 added, 3 repeated")
+	expectProducers(s, "s", "100 s, 100 each: 2 producers, 5 pairs, 5 added, 3 repeated")
 	for _, words := range [][]string{{"idmp", "", "a"}, {"idmp", "p", ""}, {"idmpauto", ""}} {
-		got, _ := s.do(slices.Concat([]string{"xadd", "s"}, words, []string{"*", "f", "v"})...)
+		got, _ := s.Do(slices.Concat([]string{"xadd", "s"}, words, []string{"*", "f", "v"})...)
 		if !strings.Contains(got, "requires a non-empty") {
 			t.Errorf("%q: got %s", words, got)
 		}
@@ -74,9 +76,9 @@ func TestDerivedMessageIDIsThatOfRedis(t *testing.T) {
 }
 
 func TestRetentionAndRecordedPairs(t *testing.T) {
-	s := newPagedKeyspace(t, inMemory)
-	s.now = 1000
-	s.expectReplies(`
+	s := keyspace.NewPaged(t, keyspace.InMemory)
+	s.Now = 1000
+	s.ExpectReplies(`
 		xcfgset s idmp-maxsize 2 → ERR no such key
 		xidmprecord s p a 1-0 → ERR no such key
 		xadd s idmp p a * f v → 1000-0
@@ -97,49 +99,49 @@ func TestRetentionAndRecordedPairs(t *testing.T) {
 		xidmprecord s p b 1000-1 → OK
 		xadd s idmp p b * f v → 1000-1
 		ds xload s 3 idmp-retention 86401 1 → ERR invalid row of a stream: a name is too long, or an ID or number is invalid`)
-	s.expectProducers("s", "100 s, 2 each: 1 producers, 2 pairs, 4 added, 3 repeated")
+	expectProducers(s, "s", "100 s, 2 each: 1 producers, 2 pairs, 4 added, 3 repeated")
 }
 
 // Neither the retention nor the removal of pairs depends on IDs, which can be far ahead of the clock.
 func TestPairsOfShortLivedProducersDisappear(t *testing.T) {
-	s := newPagedKeyspace(t, inMemory)
-	s.do("xadd", "s", "9000000000000000-0", "f", "v")
+	s := keyspace.NewPaged(t, keyspace.InMemory)
+	s.Do("xadd", "s", "9000000000000000-0", "f", "v")
 	for i := range 40 {
-		s.do("xadd", "s", "idmp", fmt.Sprint("p", i), "a", "*", "f", "v")
+		s.Do("xadd", "s", "idmp", fmt.Sprint("p", i), "a", "*", "f", "v")
 	}
-	s.now += 99_999
-	s.expectReplies("xadd s idmp p0 a * f v → 9000000000000000-1")
-	s.now++
-	for range 40 / expiredPairsPerAdd {
-		s.do("xadd", "s", "maxlen", "0", "*", "f", "v")
+	s.Now += 99_999
+	s.ExpectReplies("xadd s idmp p0 a * f v → 9000000000000000-1")
+	s.Now++
+	for range 40 / command.ExpiredPairsPerAdd {
+		s.Do("xadd", "s", "maxlen", "0", "*", "f", "v")
 	}
-	if items := s.listItems("s"); len(items) != 2 {
+	if items := listStoredItems(s, "s"); len(items) != 2 {
 		t.Errorf("more than the header and the counters are left: %q", items)
 	}
 }
 
 // An XADD removes only some expired pairs, so the expired pair of a reused ID may still be there.
 func TestReusedIDOutlivesTheRemovalOfItsExpiredPair(t *testing.T) {
-	const burst = 3 * expiredPairsPerAdd
-	s := newPagedKeyspace(t, inMemory)
+	const burst = 3 * command.ExpiredPairsPerAdd
+	s := keyspace.NewPaged(t, keyspace.InMemory)
 	for i := range burst {
-		s.call(fmt.Sprint("xadd s idmp p ", i, " * f v"))
+		s.Call(fmt.Sprint("xadd s idmp p ", i, " * f v"))
 	}
-	s.now = 100_000
+	s.Now = 100_000
 	for range 4 {
-		s.expectReplies(fmt.Sprint("xadd s idmp p ", burst-1, " * f v → 100000-0"))
-		s.call("xadd s * f v")
+		s.ExpectReplies(fmt.Sprint("xadd s idmp p ", burst-1, " * f v → 100000-0"))
+		s.Call("xadd s * f v")
 	}
 }
 
 // Full servers admit only such writes. A producer must learn its outcome, and a consumer must hand back its entries.
 func TestRepeatsAndReleasesCountAsDraining(t *testing.T) {
-	s := newPagedKeyspace(t, tinyPieces(128))
+	s := keyspace.NewPaged(t, keyspace.TinyPieces(128))
 	for i := range 20 {
-		s.call(fmt.Sprint("xadd s ", i+1, " field value"))
+		s.Call(fmt.Sprint("xadd s ", i+1, " field value"))
 	}
-	s.call("xgroup create s g 0")
-	s.call("xreadgroup group g c count 1 streams s >")
+	s.Call("xgroup create s g 0")
+	s.Call("xreadgroup group g c count 1 streams s >")
 	for _, c := range []struct {
 		line string
 		want kv.Growth
@@ -149,29 +151,29 @@ func TestRepeatsAndReleasesCountAsDraining(t *testing.T) {
 		{"xnack s g fail ids 1 1", kv.Drains},
 		{"xcfgset s idmp-maxsize 1", kv.Drains},
 	} {
-		s.call(c.line)
-		if got := s.committed["s"].Growth; got != c.want {
+		s.Call(c.line)
+		if got := s.Committed["s"].Growth; got != c.want {
 			t.Errorf("%s has the growth %d, want %d", c.line, got, c.want)
 		}
 	}
 }
 
 func TestProducersBelowTheirLevel(t *testing.T) {
-	newest, s := newPagedKeyspace(t, inMemory), newPagedKeyspace(t, inMemory)
-	newest.expectReplies("xadd s idmp p a * f v → 0-1")
-	newest.expectReplies("xadd plain * f v → 0-1")
-	s.level = kv.LevelDocuments
+	newest, s := keyspace.NewPaged(t, keyspace.InMemory), keyspace.NewPaged(t, keyspace.InMemory)
+	newest.ExpectReplies("xadd s idmp p a * f v → 0-1")
+	newest.ExpectReplies("xadd plain * f v → 0-1")
+	s.Level = kv.LevelDocuments
 	for _, key := range []string{"s", "plain"} {
-		payload, _ := newest.do("dump", key)
-		s.do("restore", key, "0", payload)
+		payload, _ := newest.Do("dump", key)
+		s.Do("restore", key, "0", payload)
 	}
-	s.expectReplies(`
-		xadd s idmp p a * f v → ` + errStreamID + `
-		xadd s idmpauto p * f v → ` + errStreamID + `
+	s.ExpectReplies(`
+		xadd s idmp p a * f v → ` + command.ErrStreamID + `
+		xadd s idmpauto p * f v → ` + command.ErrStreamID + `
 		xcfgset s idmp-duration 5 → OK
 		xidmprecord s p a 0-1 → OK
 		ds xload s 3 idmp-retention 5 5 4 idmp-pair p a 0-1 3 idmp-counters 1 1 1 skip → OK`)
-	if got, want := s.listItems("s"), s.listItems("plain"); !slices.Equal(got, want) {
+	if got, want := listStoredItems(s, "s"), listStoredItems(s, "plain"); !slices.Equal(got, want) {
 		t.Errorf("the stream has the items %q, want %q", got, want)
 	}
 }
@@ -212,34 +214,34 @@ func TestProducersModel(t *testing.T) {
 		Work: 1 << 16, CacheBytes: 20_000,
 	}
 	for seed := range require.Seeds(t, uint64(4)) {
-		s, rng := newPagedKeyspace(t, cfg), rand.New(rand.NewPCG(seed, 0))
+		s, rng := keyspace.NewPaged(t, cfg), rand.New(rand.NewPCG(seed, 0))
 		m := producerModel{retention: rdb.DefaultRetention, pairs: map[string][]modelPair{}}
-		s.now, s.maxValue = 1, 1<<20
-		s.do("xgroup", "create", "s", "g", "0", "mkstream")
+		s.Now, s.MaxValue = 1, 1<<20
+		s.Do("xgroup", "create", "s", "g", "0", "mkstream")
 		seen, repeats := map[string]bool{}, 0
 		for step := range 560 {
-			s.now += 250 * rng.Int64N(3)
-			s.drawLag(rng, cfg)
+			s.Now += 250 * rng.Int64N(3)
+			s.DrawLag(rng, cfg)
 			switch n := rng.IntN(80); {
 			case n < 2:
 				r := rdb.Retention{Seconds: 3 + 10*rng.Int64N(2), Pairs: 2 + 3*rng.Int64N(2)}
-				s.expectReplies(fmt.Sprintf("xcfgset s idmp-duration %d idmp-maxsize %d → OK", r.Seconds, r.Pairs))
+				s.ExpectReplies(fmt.Sprintf("xcfgset s idmp-duration %d idmp-maxsize %d → OK", r.Seconds, r.Pairs))
 				if r != m.retention {
 					m.retention, m.pairs = r, map[string][]modelPair{}
 				}
 			case n < 5:
-				payload, _ := s.do("dump", "s")
-				if got, _ := s.do("restore", "s", "0", payload, "replace"); got != "OK" {
+				payload, _ := s.Do("dump", "s")
+				if got, _ := s.Do("restore", "s", "0", payload, "replace"); got != "OK" {
 					t.Fatalf("seed %d, step %d: RESTORE replies %s", seed, step, got)
 				}
 			case n < 10:
-				s.do("xreadgroup", "group", "g", fmt.Sprint(n), "count", "2", "streams", "s", ">")
+				s.Do("xreadgroup", "group", "g", fmt.Sprint(n), "count", "2", "streams", "s", ">")
 			default:
 				producer, message := "p"+strings.Repeat("\x00", rng.IntN(4)), strings.Repeat("\x00\x01", 1+rng.IntN(7))
-				got, _ := s.do("xadd", "s", "maxlen", "10", "idmp", producer, message, "*", "f", "v")
-				switch want := m.find(producer, message, s.now); {
+				got, _ := s.Do("xadd", "s", "maxlen", "10", "idmp", producer, message, "*", "f", "v")
+				switch want := m.find(producer, message, s.Now); {
 				case want == "" && !seen[got]:
-					m.add(producer, modelPair{message, got, s.now})
+					m.add(producer, modelPair{message, got, s.Now})
 				case want == got:
 					repeats++
 				default:
@@ -248,11 +250,11 @@ func TestProducersModel(t *testing.T) {
 				seen[got] = true
 			}
 		}
-		if info, _ := s.do("xinfo", "stream", "s"); !strings.Contains(info, fmt.Sprint("entries-added ", m.entries, " ")) {
+		if info, _ := s.Do("xinfo", "stream", "s"); !strings.Contains(info, fmt.Sprint("entries-added ", m.entries, " ")) {
 			t.Errorf("seed %d: the model has added %d entries: %s", seed, m.entries, info)
 		}
-		if repeats < 50 || s.lacked == 0 {
-			t.Errorf("seed %d: only %d repeats, and %d runs that lacked pages", seed, repeats, s.lacked)
+		if repeats < 50 || s.Lacked == 0 {
+			t.Errorf("seed %d: only %d repeats, and %d runs that lacked pages", seed, repeats, s.Lacked)
 		}
 	}
 }

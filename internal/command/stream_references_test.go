@@ -1,4 +1,4 @@
-package command
+package command_test
 
 import (
 	"fmt"
@@ -8,25 +8,27 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/test/keyspace"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // newReferencedStream returns the entries 1 to 8. 1 to 6 are pending in group g, and 1 to 4 in group h.
-func newReferencedStream(t *testing.T) *pagedKeyspace {
-	s := newPagedKeyspace(t, inMemory)
+func newReferencedStream(t *testing.T) *keyspace.Paged {
+	s := keyspace.NewPaged(t, keyspace.InMemory)
 	for i := range 8 {
-		s.do("xadd", "s", fmt.Sprint(i+1), "f", "v")
+		s.Do("xadd", "s", fmt.Sprint(i+1), "f", "v")
 	}
 	for group, count := range map[string]string{"g": "6", "h": "4"} {
-		s.do("xgroup", "create", "s", group, "0")
-		s.do("xreadgroup", "group", group, "c", "count", count, "streams", "s", ">")
+		s.Do("xgroup", "create", "s", group, "0")
+		s.Do("xreadgroup", "group", group, "c", "count", count, "streams", "s", ">")
 	}
 	return s
 }
 
 func TestDeletionWithReferences(t *testing.T) {
-	newReferencedStream(t).expectReplies(`
+	newReferencedStream(t).ExpectReplies(`
 		xdelex s acked ids 3 1 7 99 → [2 2 2] ()
 		xdelex s ids 3 1 1 99 → [1 -1 -1] (xdel)
 		xpending s h → [4 1-0 4-0 [[c 4]]]
@@ -48,18 +50,18 @@ func TestDeletionWithReferences(t *testing.T) {
 }
 
 func TestReferenceOptionErrors(t *testing.T) {
-	newReferencedStream(t).expectReplies(`
+	newReferencedStream(t).ExpectReplies(`
 		xdelex none ids 2 1 x → [-1 -1] ()
 		xackdel none g ids 2 1 x → [-1 -1] (keymiss)
 		xackdel s none delref ids 2 1 x → [-1 -1] ()
-		xdelex s ids 2 1 x → ` + errStreamID + `
-		xackdel s g ids 2 1 + → ` + errStreamID + `
+		xdelex s ids 2 1 x → ` + command.ErrStreamID + `
+		xackdel s g ids 2 1 + → ` + command.ErrStreamID + `
 		xdelex s ids 0 1 → ERR Number of IDs must be a positive integer
 		xdelex s ids 2 1 → ERR The ` + "`numids`" + ` parameter must match the number of arguments
 		xdelex s ids 1 1 2 → ERR syntax error
 		xackdel s g acked delref ids 1 1 → ERR syntax error
 		xtrim s maxlen 0 acked acked → ERR syntax error
-		xadd s keepref delref * f v → ` + errStreamID + `
+		xadd s keepref delref * f v → ` + command.ErrStreamID + `
 		xlen s → 8
 		xpending s g → [6 1-0 6-0 [[c 6]]]
 		sadd set m → 1
@@ -68,7 +70,7 @@ func TestReferenceOptionErrors(t *testing.T) {
 }
 
 func TestTrimmingWithReferences(t *testing.T) {
-	newReferencedStream(t).expectReplies(`
+	newReferencedStream(t).ExpectReplies(`
 		xtrim s maxlen 0 acked → 0 ()
 		xack s g 2 3 4 5 → 4
 		xack s h 1 2 3 4 → 4
@@ -85,14 +87,14 @@ func TestTrimmingWithReferences(t *testing.T) {
 // Trimming a paged stream with many groups equals deleting its oldest entries one by one.
 func TestTrimmingEqualsDeletingEachEntry(t *testing.T) {
 	cfg := tree.Config{PageBytes: 256, BufferBytes: 64, CheckpointBytes: 200, CheckpointChanges: 8, MaxRecordBytes: 2000, MaxDirtyNodes: 60, Work: 5000, CacheBytes: 1 << 20}
-	const entries = 5 * pendingBatch
+	const entries = 5 * command.PendingBatch
 	for seed := range require.Seeds(t, uint64(6)) {
 		rng, policy := rand.New(rand.NewPCG(seed, 0)), []string{"acked", "delref"}[seed%2]
-		paged, reference := newPagedKeyspace(t, cfg), newPagedKeyspace(t, inMemory)
+		paged, reference := keyspace.NewPaged(t, cfg), keyspace.NewPaged(t, keyspace.InMemory)
 		both := func(format string, args ...any) {
 			words := strings.Fields(fmt.Sprintf(format, args...))
-			paged.do(words...)
-			reference.do(words...)
+			paged.Do(words...)
+			reference.Do(words...)
 		}
 		someIDs := func(n int) string { return strings.Trim(fmt.Sprint(rng.Perm(entries)[:n]), "[]") }
 		for i := range entries {
@@ -105,17 +107,17 @@ func TestTrimmingEqualsDeletingEachEntry(t *testing.T) {
 		}
 		both("xdel s %s", someIDs(20))
 		for _, maxLen := range []int{entries - 30, entries / 4, 0} {
-			all, _ := reference.do("xrange", "s", "-", "+")
+			all, _ := reference.Do("xrange", "s", "-", "+")
 			ids, deleted := regexp.MustCompile(`\d+-0`).FindAllString(all, -1), 0
 			for i := 0; i < len(ids) && len(ids)-deleted > maxLen; i++ {
-				if reply, _ := reference.do("xdelex", "s", policy, "ids", "1", ids[i]); reply == "[1]" {
+				if reply, _ := reference.Do("xdelex", "s", policy, "ids", "1", ids[i]); reply == "[1]" {
 					deleted++
 				}
 			}
-			paged.dropCache(cfg)
-			paged.expectReplies(fmt.Sprintf("xtrim s maxlen %d %s → %d", maxLen, policy, deleted))
+			paged.DropCache(cfg)
+			paged.ExpectReplies(fmt.Sprintf("xtrim s maxlen %d %s → %d", maxLen, policy, deleted))
 			both("xsetid s 999 maxdeletedid 999") // trimming does not raise that ID
-			if !slices.Equal(paged.listItems("s"), reference.listItems("s")) {
+			if !slices.Equal(listStoredItems(paged, "s"), listStoredItems(reference, "s")) {
 				t.Fatalf("seed %d: the streams differ at MAXLEN %d", seed, maxLen)
 			}
 		}

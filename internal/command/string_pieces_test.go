@@ -1,4 +1,4 @@
-package command
+package command_test
 
 import (
 	"bytes"
@@ -7,18 +7,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/test/keyspace"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
-
-// tinyPieces returns a configuration with which nearly every partial write makes a string paged.
-func tinyPieces(pageBytes int) tree.Config {
-	return tree.Config{
-		PageBytes: pageBytes, FlatBytes: 3, BufferBytes: 64, CheckpointBytes: 200, CheckpointChanges: 8,
-		MaxRecordBytes: 2000, MaxDirtyNodes: 60, Work: 1 << 16, CacheBytes: 1 << 20,
-	}
-}
 
 // stringCommands has a template for each command that can see a string. fillStringCommand fills in the words that
 // begin with "$".
@@ -61,7 +55,7 @@ func fillStringCommand(f *syntaxFuzzer, template string) []string {
 		case "$unit":
 			words[i] = f.pick("bit", "byte")
 		case "$operator":
-			words[i] = f.pick(bitOperatorNames...)
+			words[i] = f.pick(command.BitOperatorNames...)
 		}
 	}
 	return words
@@ -72,32 +66,32 @@ func fillStringCommand(f *syntaxFuzzer, template string) []string {
 func TestPagedStringsEqualFlatOnes(t *testing.T) {
 	for seed := range require.Seeds(t, uint64(6)) {
 		f := syntaxFuzzer{Rand: rand.New(rand.NewPCG(seed, 0))}
-		paged, flat := newPagedKeyspace(t, tinyPieces(64)), newPagedKeyspace(t, inMemory)
-		paged.do("rpush", "list", "a", "b", "c", "a")
-		flat.do("rpush", "list", "a", "b", "c", "a")
+		paged, flat := keyspace.NewPaged(t, keyspace.TinyPieces(64)), keyspace.NewPaged(t, keyspace.InMemory)
+		paged.Do("rpush", "list", "a", "b", "c", "a")
+		flat.Do("rpush", "list", "a", "b", "c", "a")
 		for range 4000 {
-			cfg := tinyPieces([]int{64, 100, 256}[f.IntN(3)])
+			cfg := keyspace.TinyPieces([]int{64, 100, 256}[f.IntN(3)])
 			cfg.Work, cfg.CacheBytes = []int{1000, 1 << 16}[seed%2], []int{2000, 20_000, 1 << 20}[seed%3]
-			paged.drawLag(f.Rand, cfg)
-			paged.now, flat.now = paged.now+1, paged.now+1
+			paged.DrawLag(f.Rand, cfg)
+			paged.Now, flat.Now = paged.Now+1, paged.Now+1
 			words := drawStringCommand(&f)
-			got, gotEvents := paged.do(words...)
-			want, events := flat.do(words...)
+			got, gotEvents := paged.Do(words...)
+			want, events := flat.Do(words...)
 			if got != want || gotEvents != events {
 				t.Fatalf("seed %d: %.200q\npaged %.300q (%s)\nflat  %.300q (%s)", seed, words, got, gotEvents, want, events)
 			}
 		}
-		if paged.lacked == 0 || paged.longer == 0 {
-			t.Errorf("seed %d: %d runs lacked pages, and %d were long", seed, paged.lacked, paged.longer)
+		if paged.Lacked == 0 || paged.Longer == 0 {
+			t.Errorf("seed %d: %d runs lacked pages, and %d were long", seed, paged.Lacked, paged.Longer)
 		}
 	}
 }
 
 // A number or a HyperLogLog that partial writes have built stays usable, and is flat after its next change.
 func TestWholeWritesMakeStringsFlat(t *testing.T) {
-	s := newPagedKeyspace(t, tinyPieces(64))
-	s.do("pfadd", "sketch", "a", "b")
-	sketch := string(s.records["sketch"].Value)
+	s := keyspace.NewPaged(t, keyspace.TinyPieces(64))
+	s.Do("pfadd", "sketch", "a", "b")
+	sketch := string(s.Records["sketch"].Value)
 	for _, c := range []struct{ value, command, want string }{
 		{"1234", "incr k", "1235"},
 		{"12.5", "incrbyfloat k 1", "13.5"},
@@ -106,39 +100,39 @@ func TestWholeWritesMakeStringsFlat(t *testing.T) {
 		{sketch, "pfcount k", "2"},
 		{sketch, "pfmerge k sketch", "OK"},
 	} {
-		s.do("del", "k")
-		s.do("append", "k", c.value)
-		require.Equal(t, s.records["k"].Type, kv.TypePagedString)
-		reply, _ := s.do(strings.Fields(c.command)...)
+		s.Do("del", "k")
+		s.Do("append", "k", c.value)
+		require.Equal(t, s.Records["k"].Type, kv.TypePagedString)
+		reply, _ := s.Do(strings.Fields(c.command)...)
 		require.Equal(t, reply, c.want)
-		require.Equal(t, s.records["k"].Type, kv.TypeString)
+		require.Equal(t, s.Records["k"].Type, kv.TypeString)
 	}
 }
 
 func TestStringsStayFlatBelowTheFormatLevel(t *testing.T) {
-	var r Record
-	e := &Env{MaxValue: 1000, Level: kv.LevelCollections, FlatBytes: 3}
-	a := &Args{N: 800, M: 1}
-	SetBit.Run(&r, a, e)
+	var r command.Record
+	e := &command.Env{MaxValue: 1000, Level: kv.LevelCollections, FlatBytes: 3}
+	a := &command.Args{N: 800, M: 1}
+	command.SetBit.Run(&r, a, e)
 	require.Equal(t, r.Type, kv.TypeString)
 	require.Equal(t, r.Length, 101)
-	require.Equal(t, SetBit.AllocSize(a, e), 101)
+	require.Equal(t, command.SetBit.AllocSize(a, e), 101)
 }
 
 func TestBitOpReservesItsBuffers(t *testing.T) {
 	const length = 100_000
-	s := newPagedKeyspace(t, tree.DefaultConfig())
-	s.maxValue = length
-	s.do("set", "flat", strings.Repeat("x", length))
-	s.do("setrange", "paged", strconv.Itoa(length-1), "x")
-	require.Equal(t, s.records["paged"].Type, kv.TypePagedString)
+	s := keyspace.NewPaged(t, tree.DefaultConfig())
+	s.MaxValue = length
+	s.Do("set", "flat", strings.Repeat("x", length))
+	s.Do("setrange", "paged", strconv.Itoa(length-1), "x")
+	require.Equal(t, s.Records["paged"].Type, kv.TypePagedString)
 	for command, buffers := range map[string]int{
 		"bitop or k flat flat": 0, "bitop one k flat flat": 1, "bitop or k flat paged": 1, "bitop one k flat paged": 2,
 	} {
-		s.reserved = 0
-		s.do(strings.Fields(command)...)
-		if s.reserved != buffers*length {
-			t.Errorf("%s reserves %d bytes, want %d", command, s.reserved, buffers*length)
+		s.Reserved = 0
+		s.Do(strings.Fields(command)...)
+		if s.Reserved != buffers*length {
+			t.Errorf("%s reserves %d bytes, want %d", command, s.Reserved, buffers*length)
 		}
 	}
 }
@@ -157,28 +151,28 @@ func TestBitOperatorsMatchTheirDefinitions(t *testing.T) {
 	}
 	f := syntaxFuzzer{Rand: rand.New(rand.NewPCG(1, 0))}
 	for range 200 {
-		s := newPagedKeyspace(t, tinyPieces(64))
+		s := keyspace.NewPaged(t, keyspace.TinyPieces(64))
 		keys := []string{"a", "b", "c", "d", "e"}[:2+f.IntN(4)]
 		values, longest := make([][]byte, len(keys)), 0
 		for i, key := range keys {
 			for range f.IntN(1 << f.IntN(8)) {
 				values[i] = append(values[i], byte(f.Uint32()))
 			}
-			s.do(f.pick("set", "append"), key, string(values[i]))
+			s.Do(f.pick("set", "append"), key, string(values[i]))
 			longest = max(longest, len(values[i]))
 		}
-		has := func(i int, at int64) bool { return at < 8*int64(len(values[i])) && bitAt(values[i], at) == 1 }
+		has := func(i int, at int64) bool { return at < 8*int64(len(values[i])) && command.BitAt(values[i], at) == 1 }
 		for name, definition := range definitions {
 			want := make([]byte, longest)
 			for at := range 8 * int64(longest) {
 				others := 0
 				for i := 1; i < len(keys); i++ {
-					others += int(BoolToInt(has(i, at)))
+					others += int(command.BoolToInt(has(i, at)))
 				}
-				putBit(want, at, BoolToInt(definition(has(0, at), others, len(keys))))
+				command.PutBit(want, at, command.BoolToInt(definition(has(0, at), others, len(keys))))
 			}
-			reply, _ := s.do(append([]string{"bitop", name, "result"}, keys...)...)
-			got := s.records["result"].Value
+			reply, _ := s.Do(append([]string{"bitop", name, "result"}, keys...)...)
+			got := s.Records["result"].Value
 			if reply != strconv.Itoa(longest) || !bytes.Equal(got, want) {
 				t.Fatalf("BITOP %s of %x replied %s and stored %x, want %x", name, values, reply, got, want)
 			}
@@ -187,26 +181,26 @@ func TestBitOperatorsMatchTheirDefinitions(t *testing.T) {
 }
 
 func TestBitOperatorsCheckTheNumberOfSources(t *testing.T) {
-	s := newPagedKeyspace(t, inMemory)
+	s := keyspace.NewPaged(t, keyspace.InMemory)
 	for _, name := range []string{"DIFF", "DIFF1", "ANDOR"} {
-		reply, _ := s.do("bitop", strings.ToLower(name), "result", "a")
+		reply, _ := s.Do("bitop", strings.ToLower(name), "result", "a")
 		require.Equal(t, reply, "ERR BITOP "+name+" must be called with at least two source keys.")
 	}
-	s.do("set", "a", "x")
-	s.do("bitop", "one", "result", "a")
-	require.Equal(t, string(s.records["result"].Value), "x")
+	s.Do("set", "a", "x")
+	s.Do("bitop", "one", "result", "a")
+	require.Equal(t, string(s.Records["result"].Value), "x")
 }
 
 func TestShortBitmapsAllocateNothing(t *testing.T) {
-	var r Record
-	e := &Env{MaxValue: 1000, Level: kv.NewestLevel, FlatBytes: 1000}
-	a := &Args{N: 100}
+	var r command.Record
+	e := &command.Env{MaxValue: 1000, Level: kv.NewestLevel, FlatBytes: 1000}
+	a := &command.Args{N: 100}
 	n := testing.AllocsPerRun(100, func() {
 		a.M ^= 1
-		SetBit.Run(&r, a, e)
-		GetBit.Run(&r, a, e)
-		BitCount.Run(&r, a, e)
-		Strlen.Run(&r, a, e)
+		command.SetBit.Run(&r, a, e)
+		command.GetBit.Run(&r, a, e)
+		command.BitCount.Run(&r, a, e)
+		command.Strlen.Run(&r, a, e)
 	})
 	require.Equal(t, n, 0)
 }

@@ -1,18 +1,19 @@
-package command
+package command_test
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv/tree"
+	"github.com/distributedstorage/ds/internal/test/keyspace"
 )
 
 // reportedCases are kinds of faults that users have reported in other stores. Each step is a command, " = " and
 // the reply of Redis.
 var reportedCases = map[string]string{
 	"kvrocks 2068: a negative range of one byte": "setbit k 40 1 = 0; bitcount k -1 -1 = 1; bitcount k -2 -2 = 0",
-	"kvrocks 1978: an unknown unit":              "append k bitmap = 6; bitcount k 1 9 7 = " + ErrSyntax,
+	"kvrocks 1978: an unknown unit":              "append k bitmap = 6; bitcount k 1 9 7 = " + command.ErrSyntax,
 	"kvrocks 2500: SETBIT and BITFIELD order bits alike": "setbit k 33 1 = 0; setbit k 35 1 = 0; " +
 		"bitfield k get u7 32 = [40]; getrange k 4 4 = P",
 	"kvrocks 1212: a range of bits": "setrange k 4 \xff = 5; bitpos k 1 31 39 bit = 32; bitpos k 0 32 39 bit = -1",
@@ -28,7 +29,7 @@ var reportedCases = map[string]string{
 	"redis 1844: an end beyond 32 bits": "append k bitmap = 6; getrange k 1 4294967297 = itmap; " +
 		"getrange k 4294967297 4294967299 = ",
 	"redis 11669: an offset that overflows": "append k bitmap = 6; setrange k 9223372036854775807 xyz = " +
-		errBeyondRedis + "; get k = bitmap",
+		command.ErrBeyondRedis + "; get k = bitmap",
 	"redis 6967: only empty sources": "append r bitmap = 6; bitop and r none none = 0; exists r = 0",
 	"ardb 151: sources of both forms": "set flat a = OK; setbit k 4000 1 = 0; bitop or r flat k none = 501; " +
 		"bitcount r = 4",
@@ -37,21 +38,10 @@ var reportedCases = map[string]string{
 
 func TestReportedStringFaults(t *testing.T) {
 	for name, steps := range reportedCases {
-		for _, cfg := range []tree.Config{inMemory, tinyPieces(64), tinyPieces(4096)} {
+		for _, cfg := range []tree.Config{keyspace.InMemory, keyspace.TinyPieces(64), keyspace.TinyPieces(4096)} {
 			t.Run(fmt.Sprintf("%s/%d", name, cfg.PageBytes), func(t *testing.T) {
-				expectSteps(t, newPagedKeyspace(t, cfg), steps)
+				keyspace.NewPaged(t, cfg).ExpectSteps(steps)
 			})
-		}
-	}
-}
-
-func expectSteps(t *testing.T, s *pagedKeyspace, steps string) {
-	t.Helper()
-	for step := range strings.SplitSeq(steps, "; ") {
-		line, want, _ := strings.Cut(step, " = ")
-		got, _ := s.do(strings.Split(line, " ")...)
-		if got != want {
-			t.Errorf("%q replied %q, want %q", line, got, want)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package command
 // These names are for the tests that use package keyspace, which imports this one.
 const (
 	EntrySlack         = entrySlack
-	ErrBadChunk        = errBadChunk
 	ErrBeyondRedis     = errBeyondRedis
 	ErrCorruptSketch   = errCorruptSketch
 	ErrFieldCount      = errFieldCount

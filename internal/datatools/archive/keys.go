@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
+	_ "github.com/distributedstorage/ds/internal/command/types" // for Record.ListMembers
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/changes"

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/distributedstorage/ds/internal/command"
+	_ "github.com/distributedstorage/ds/internal/command/types" // for Record.Document
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/changes"

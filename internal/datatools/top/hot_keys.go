@@ -14,6 +14,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/spec"
+	_ "github.com/distributedstorage/ds/internal/command/types" // completes command.Table
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/ops/queues"
 	"github.com/distributedstorage/ds/internal/transport/respcodec"

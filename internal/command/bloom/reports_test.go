@@ -1,10 +1,9 @@
-package command_test
+package bloom
 
 import (
 	"strings"
 	"testing"
 
-	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 	"github.com/distributedstorage/ds/internal/test/keyspace"
 	"github.com/distributedstorage/ds/internal/test/require"
@@ -37,8 +36,8 @@ func TestMisloadedHeaderCreatesNothing(t *testing.T) {
 	s := keyspace.NewPaged(t, tree.DefaultConfig())
 	s.Call("bf.add k a")
 	header, _ := scanFilter(s, "k", nil)
-	require.Equal(t, s.Call("bf.loadchunk k 0", header), command.ErrBadChunk)
+	require.Equal(t, s.Call("bf.loadchunk k 0", header), errBadChunk)
 	require.Equal(t, s.Call("bf.loadchunk new 0", header), "ERR not found")
-	require.Equal(t, strings.HasPrefix(s.Call("bf.loadchunk new 1", string([]rune(header))), command.ErrBadChunk), true)
+	require.Equal(t, strings.HasPrefix(s.Call("bf.loadchunk new 1", string([]rune(header))), errBadChunk), true)
 	s.ExpectSteps("exists new = 0; bf.exists k a = 1")
 }

@@ -1,10 +1,11 @@
-package command
+package bloom
 
 import (
 	"cmp"
 	"fmt"
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv/bloom"
 )
 
@@ -15,13 +16,13 @@ type filterRequest struct {
 	items     [][]byte
 }
 
-func (e *Env) defaultFilterPlan() bloom.Plan { return cmp.Or(e.FilterPlan, bloom.DefaultPlan()) }
+func defaultFilterPlan(e *command.Env) bloom.Plan { return cmp.Or(e.FilterPlan, bloom.DefaultPlan()) }
 
 // parseReserve parses the arguments of BF.RESERVE after the key. Like Redis, it ignores unknown words.
 func parseReserve(args [][]byte, plan bloom.Plan) (request filterRequest, problem string) {
 	const maxArgs = 5
 	if len(args) > maxArgs {
-		return request, ArityError("bf.reserve")
+		return request, command.ArityError("bf.reserve")
 	}
 	options := args[2:]
 	problem = parseFilterRate(args[0], &plan)
@@ -31,8 +32,8 @@ func parseReserve(args [][]byte, plan bloom.Plan) (request filterRequest, proble
 	if problem != "" {
 		return request, problem
 	}
-	isFixed := slices.ContainsFunc(options, func(word []byte) bool { return EqualFold(word, "nonscaling") })
-	if at := slices.IndexFunc(options, func(word []byte) bool { return EqualFold(word, "expansion") }); at >= 0 {
+	isFixed := slices.ContainsFunc(options, func(word []byte) bool { return command.EqualFold(word, "nonscaling") })
+	if at := slices.IndexFunc(options, func(word []byte) bool { return command.EqualFold(word, "expansion") }); at >= 0 {
 		if at+1 == len(options) {
 			return request, "ERR no expansion"
 		}
@@ -62,12 +63,12 @@ func parseInsert(args [][]byte, defaults bloom.Plan) (request filterRequest, pro
 	request.plan = defaults
 	for ; len(args) > 1 && problem == ""; args = args[1:] {
 		switch {
-		case EqualFold(args[0], "items"):
+		case command.EqualFold(args[0], "items"):
 			request.items = args[1:]
 			return request, ""
-		case EqualFold(args[0], "nocreate"):
+		case command.EqualFold(args[0], "nocreate"):
 			request.mustExist = true
-		case EqualFold(args[0], "nonscaling"):
+		case command.EqualFold(args[0], "nonscaling"):
 			request.plan.Options = bloom.NonScaling
 		default:
 			problem = parseInsertOption(args[0], args[1], &request.plan)
@@ -75,14 +76,14 @@ func parseInsert(args [][]byte, defaults bloom.Plan) (request filterRequest, pro
 		}
 	}
 	if problem == "" {
-		problem = ArityError("bf.insert")
+		problem = command.ArityError("bf.insert")
 	}
 	return request, problem
 }
 
 func parseInsertOption(name, value []byte, plan *bloom.Plan) (problem string) {
 	for _, option := range insertOptions {
-		if !EqualFold(name, option.name) {
+		if !command.EqualFold(name, option.name) {
 			continue
 		}
 		problem = option.parse(value, plan)
@@ -95,7 +96,7 @@ func parseInsertOption(name, value []byte, plan *bloom.Plan) (problem string) {
 }
 
 func parseFilterRate(arg []byte, plan *bloom.Plan) (problem string) {
-	rate, ok := ParseScore(arg)
+	rate, ok := command.ParseScore(arg)
 	switch {
 	case !ok:
 		return "ERR bad error rate"
@@ -107,7 +108,7 @@ func parseFilterRate(arg []byte, plan *bloom.Plan) (problem string) {
 }
 
 func parseFilterCapacity(arg []byte, plan *bloom.Plan) (problem string) {
-	capacity, ok := ParseInt(arg)
+	capacity, ok := command.ParseInt(arg)
 	switch {
 	case !ok:
 		return "ERR bad capacity"
@@ -119,7 +120,7 @@ func parseFilterCapacity(arg []byte, plan *bloom.Plan) (problem string) {
 }
 
 func parseFilterGrowth(arg []byte, plan *bloom.Plan) (problem string) {
-	growth, ok := ParseInt(arg)
+	growth, ok := command.ParseInt(arg)
 	switch {
 	case !ok:
 		return "ERR bad expansion"

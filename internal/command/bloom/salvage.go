@@ -1,9 +1,10 @@
-package command
+package bloom
 
 import (
 	"bytes"
 	"fmt"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv/bloom"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 )
@@ -12,19 +13,19 @@ import (
 // So a salvage sets every bit that may have been lost. That only adds false positives.
 
 // salvageFilter returns the number of intact pieces.
-func salvageFilter(r *Record, e *Env) (saved int, note string) {
+func salvageFilter(r *command.Record, e *command.Env) (saved int, note string) {
 	damaged, kept := readFilter(e.Trees.OpenDamaged(r.Value), e), readFilter(e.Trees.Open(nil), e)
 	if damaged.hasLayers() {
 		saved = countIntactPieces(damaged.c)
 	}
 	if saved == 0 { // the bits mean nothing without their layers, and gigabytes of ones say no more than a few
 		kept.createSaturated()
-		r.saveFilter(kept)
+		saveFilter(r, kept)
 		return 0, "the filter's settings or all its bits were lost, so it reports every item as present: delete it, and add its items again"
 	}
 	kept.create(damaged.Filter)
 	filled := kept.copyWithOnes(damaged.c)
-	r.saveFilter(kept)
+	saveFilter(r, kept)
 	return saved, fmt.Sprintf("%d of the filter's %d bytes are filled with ones: it denies no added item, but has more false positives",
 		filled, kept.Bytes())
 }
@@ -54,10 +55,10 @@ func (f *filter) copyWithOnes(damaged *tree.Collection) (filled int) {
 			continue
 		}
 		if followsLoss {
-			filled += f.appendOnes(from, PieceOffset(piece))
+			filled += f.appendOnes(from, command.PieceOffset(piece))
 		}
 		c.Insert(0, c.Len(0), piece)
-		from, followsLoss = PieceOffset(piece)+filterPieceBytes, false
+		from, followsLoss = command.PieceOffset(piece)+filterPieceBytes, false
 	}
 	if followsLoss {
 		filled += f.appendOnes(from, int(f.Bytes()))

@@ -1,4 +1,4 @@
-package command_test
+package bloom
 
 import (
 	"fmt"
@@ -213,7 +213,7 @@ func TestForgedHeaders(t *testing.T) {
 	require.Equal(t, s.Call("bf.scandump k 4294967294"), "[4294967296 xy]")
 	require.Equal(t, s.Records["k"].Length < 300, true)
 	f.Last().Bits = 0
-	require.Equal(t, s.Call("bf.loadchunk n 1", string(f.AppendHeader(nil))), command.ErrBadChunk+": layer 1 of the filter has 0 bits in 4294967295 bytes")
+	require.Equal(t, s.Call("bf.loadchunk n 1", string(f.AppendHeader(nil))), errBadChunk+": layer 1 of the filter has 0 bits in 4294967295 bytes")
 	require.Equal(t, s.Call("exists n"), "0")
 }
 

@@ -1,10 +1,11 @@
-package command
+package bloom
 
 import (
 	"bytes"
 	"errors"
 	"iter"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/bloom"
 	"github.com/distributedstorage/ds/internal/kv/rdb"
@@ -15,20 +16,20 @@ import (
 // the archive. The cost depends on the stored pieces, and not on the filter's size.
 
 func init() {
-	RegisterType(kv.TypeBloom, DataType{
+	command.RegisterType(kv.TypeBloom, command.DataType{
 		ListMembers: listFilter,
 		Build:       buildFilter,
 		Snapshot:    snapshotFilter,
 		Salvage:     salvageFilter,
-		Sparse:      &SparseType{Measure: measureFilter, Compress: rdb.EncodeLongFilter},
+		Sparse:      &command.SparseType{Measure: measureFilter, Compress: rdb.EncodeLongFilter},
 	})
 }
 
-func measureFilter(r *Record, e *Env) int64 { return int64(r.openFilter(e).Bytes()) }
+func measureFilter(r *command.Record, e *command.Env) int64 { return int64(openFilter(r, e).Bytes()) }
 
-func listFilter(r *Record, value *rdb.Record, e *Env) iter.Seq[rdb.Member] {
+func listFilter(r *command.Record, value *rdb.Record, e *command.Env) iter.Seq[rdb.Member] {
 	value.Len = -1
-	return r.openFilter(e).listChunks()
+	return openFilter(r, e).listChunks()
 }
 
 // errStopped ends a visit whose iterator has been stopped.
@@ -53,7 +54,7 @@ func (f *filter) listChunks() iter.Seq[rdb.Member] {
 func visitChunks(f *bloom.Filter, c *tree.Collection, from, to int, visit func(*rdb.Member) error) error {
 	chunks := rdb.NewChunker(f, rdb.SparseChunks, visit)
 	for it := range c.Items(0, from, to) {
-		if err := chunks.Add(uint64(PieceOffset(it)), it.Value); err != nil {
+		if err := chunks.Add(uint64(command.PieceOffset(it)), it.Value); err != nil {
 			return err
 		}
 	}
@@ -64,8 +65,8 @@ func visitChunks(f *bloom.Filter, c *tree.Collection, from, to int, visit func(*
 const piecesPerRow = 256
 
 // snapshotFilter returns rows with the cursors and the bytes of some chunks. The first row has those of the header.
-func snapshotFilter(r *Record, e *Env) (all Range, name string) {
-	f := r.openFilter(e)
+func snapshotFilter(r *command.Record, e *command.Env) (all command.Range, name string) {
+	f := openFilter(r, e)
 	layout := f.Filter
 	rows := func(c *tree.Collection, from, to int) iter.Seq[[][]byte] {
 		return func(yield func([][]byte) bool) {
@@ -74,7 +75,7 @@ func snapshotFilter(r *Record, e *Env) (all Range, name string) {
 			}
 		}
 	}
-	return Range{Kind: Array, To: 1 + (f.c.Len(0)+piecesPerRow-1)/piecesPerRow, Rows: rows}, r.Type.String()
+	return command.Range{Kind: command.Array, To: 1 + (f.c.Len(0)+piecesPerRow-1)/piecesPerRow, Rows: rows}, r.Type.String()
 }
 
 func readSnapshotRow(f *bloom.Filter, c *tree.Collection, rank int) (row [][]byte) {
@@ -90,7 +91,7 @@ func readSnapshotRow(f *bloom.Filter, c *tree.Collection, rank int) (row [][]byt
 	return row
 }
 
-func buildFilter(r *Record, chunks rdb.Members, e *Env) (commit func(), err error) {
+func buildFilter(r *command.Record, chunks rdb.Members, e *command.Env) (commit func(), err error) {
 	f := readFilter(e.Trees.Open(nil), e)
 	begin := func(layout *bloom.Filter) error {
 		e.ReserveForPieces(int(layout.Bytes()))
@@ -98,11 +99,11 @@ func buildFilter(r *Record, chunks rdb.Members, e *Env) (commit func(), err erro
 		return nil
 	}
 	err = rdb.VisitFilter(chunks, begin, func(offset uint64, bits []byte) error {
-		WritePieces(f.c, filterPieceBytes, bits, int(offset), e)
+		command.WritePieces(f.c, filterPieceBytes, bits, int(offset), e)
 		return nil
 	})
 	return func() {
 		r.Expiry = 0
-		r.saveFilter(f)
+		saveFilter(r, f)
 	}, err
 }

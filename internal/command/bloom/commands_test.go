@@ -1,4 +1,4 @@
-package command_test
+package bloom
 
 import (
 	"crypto/sha256"
@@ -84,7 +84,7 @@ func TestFilterReplies(t *testing.T) {
 		{"bf.insert n error 2 items a|bf.insert n capacity 0 items a|bf.insert n expansion -1 items a|bf.insert n x items a", "Bad error rate|Bad capacity|Bad expansion|Unknown argument received", ""},
 		{"bf.insert n nocreate items|bf.insert n capacity 5", command.ArityError("bf.insert") + "|" + command.ArityError("bf.insert"), ""},
 		{"bf.scandump k x|bf.scandump n 0|bf.scandump k 145|bf.scandump k -1|bf.scandump k -9223372036854775808", "Second argument must be numeric|" + notFound + "|[0 ]|[0 ]|[0 ]", "keymiss"},
-		{"bf.loadchunk k x x|bf.loadchunk n 2 x|bf.loadchunk k 1 x|bf.loadchunk k -9223372036854775808 x", "ERR Second argument must be numeric|" + notFound + "|" + command.ErrBadChunk + "|" + command.ErrBadChunk, ""},
+		{"bf.loadchunk k x x|bf.loadchunk n 2 x|bf.loadchunk k 1 x|bf.loadchunk k -9223372036854775808 x", "ERR Second argument must be numeric|" + notFound + "|" + errBadChunk + "|" + errBadChunk, ""},
 		{"bf.loadchunk k 145 x|bf.loadchunk k 146 x|bf.loadchunk k 146 xx", "OK|ERR invalid offset - no link found|ERR invalid chunk - Too big for current filter", ""},
 		{"pexpire k 50|bf.add k b|pttl k|copy k n|rename n m|bf.mexists m a b c|pttl m", "1|1|50|1|OK|[1 1 0]|50", "expire new copy_to rename_from new rename_to"},
 

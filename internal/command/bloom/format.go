@@ -1,9 +1,10 @@
-package command
+package bloom
 
 import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/bloom"
 	"github.com/distributedstorage/ds/internal/kv/tree"
@@ -15,18 +16,10 @@ import (
 //	tree 1  the settings, and then one item for each layer. They have no keys, and are encoded as in a header
 //
 // So an empty filter of any capacity takes no space, and an add patches one small item beside its bits.
-//
-// An add sets each bit with a patch (internal/kv/tree/patch.go), so dozens of scattered changes share a buffer of
-// the tree. Pieces of 16 bytes keep a nearly empty filter small, and make a full one take 1.4 times its bits.
-// Rejected: the longer pieces of strings; a list of pending hashes, which saves a little more CPU time, but which
-// every export would have to merge; a filter inside a string, which TYPE, dumps and salvage could not tell apart.
-//
-// The defaults for a new filter are flags and not CONFIG parameters, so the journal has no setting that release
-// 0.5.0 does not know.
 type filter struct {
 	bloom.Filter // without layers if the key does not exist, or if their page is missing
 	c            *tree.Collection
-	e            *Env
+	e            *command.Env
 	loads        int // tree.Reader.Loads at the latest prefetch
 	scratch      [filterKeySize + 1]byte
 }
@@ -52,7 +45,7 @@ func appendPieceKey(b []byte, offset int) []byte {
 }
 
 // openFilter returns the record's filter, or nil if the key has another type.
-func (r *Record) openFilter(e *Env) *filter {
+func openFilter(r *command.Record, e *command.Env) *filter {
 	if r.Live && r.Type != kv.TypeBloom {
 		return nil
 	}
@@ -60,7 +53,7 @@ func (r *Record) openFilter(e *Env) *filter {
 }
 
 // readFilter reads the settings and the layers of a collection.
-func readFilter(c *tree.Collection, e *Env) *filter {
+func readFilter(c *tree.Collection, e *command.Env) *filter {
 	f := &filter{c: c, e: e}
 	settings, found := c.At(layerTree, 0)
 	if !found {
@@ -101,7 +94,7 @@ func (f *filter) storeLayers(from int) {
 }
 
 // saveFilter writes the filter that openFilter returned, if it has changed, and keeps the expiry.
-func (r *Record) saveFilter(f *filter) {
+func saveFilter(r *command.Record, f *filter) {
 	if f.c.Changed() {
 		r.PutCollection(kv.TypeBloom, f.c)
 	}

@@ -1,6 +1,9 @@
-package command
+package bloom
 
-import "github.com/distributedstorage/ds/internal/kv/bloom"
+import (
+	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/kv/bloom"
+)
 
 // BF.SCANDUMP and BF.LOADCHUNK move a Bloom filter in chunks. The header has the cursor 1. Any other chunk is a
 // range of one layer's bytes, and its cursor is the offset of its end plus 1.
@@ -10,20 +13,20 @@ const (
 	maxChunkBytes = 1 << 20
 )
 
-func chunkReply(cursor uint64, chunk []byte) Reply {
-	return AggregateReply(Array, IntReply(int64(cursor)), Reply{Kind: Bulk, Bytes: chunk})
+func chunkReply(cursor uint64, chunk []byte) command.Reply {
+	return command.AggregateReply(command.Array, command.IntReply(int64(cursor)), command.Reply{Kind: command.Bulk, Bytes: chunk})
 }
 
-func bloomScanDump(r *Record, args [][]byte, e *Env) Reply {
-	cursor, isNumber := ParseInt(args[0])
-	f := r.openFilter(e)
+func bloomScanDump(r *command.Record, args [][]byte, e *command.Env) command.Reply {
+	cursor, isNumber := command.ParseInt(args[0])
+	f := openFilter(r, e)
 	switch {
 	case f == nil:
 		return wrongType
 	case !r.Live:
 		return r.LookedUp(filterNotFound)
 	case !isNumber:
-		return r.LookedUp(ErrorReply("Second argument must be numeric"))
+		return r.LookedUp(command.ErrorReply("Second argument must be numeric"))
 	case cursor == 0:
 		return r.LookedUp(chunkReply(headerCursor, f.AppendHeader(nil)))
 	}
@@ -32,15 +35,15 @@ func bloomScanDump(r *Record, args [][]byte, e *Env) Reply {
 	if to == 0 {
 		return r.LookedUp(chunkReply(0, nil))
 	}
-	return r.LookedUp(chunkReply(to+1, ReadPieces(f.c, int(from), int(to), e)))
+	return r.LookedUp(chunkReply(to+1, command.ReadPieces(f.c, int(from), int(to), e)))
 }
 
-func bloomLoadChunk(r *Record, args [][]byte, e *Env) Reply {
-	cursor, isNumber := ParseInt(args[0])
-	f, problem := r.openFilter(e), ""
+func bloomLoadChunk(r *command.Record, args [][]byte, e *command.Env) command.Reply {
+	cursor, isNumber := command.ParseInt(args[0])
+	f, problem := openFilter(r, e), ""
 	switch {
 	case !isNumber:
-		return ErrorReply("ERR Second argument must be numeric")
+		return command.ErrorReply("ERR Second argument must be numeric")
 	case f == nil:
 		return wrongType
 	case r.Live:
@@ -51,10 +54,10 @@ func bloomLoadChunk(r *Record, args [][]byte, e *Env) Reply {
 		return filterNotFound
 	}
 	if problem != "" {
-		return ErrorReply(problem)
+		return command.ErrorReply(problem)
 	}
-	r.saveFilter(f)
-	return Reply{Kind: OK}
+	saveFilter(r, f)
+	return command.Reply{Kind: command.OK}
 }
 
 const errBadChunk = "ERR received bad data"
@@ -80,6 +83,6 @@ func (f *filter) loadBits(cursor int64, chunk []byte) (problem string) {
 	case f.ChunkEnd(from, size) != from+size:
 		return "ERR invalid chunk - Too big for current filter"
 	}
-	WritePieces(f.c, filterPieceBytes, chunk, int(from), f.e)
+	command.WritePieces(f.c, filterPieceBytes, chunk, int(from), f.e)
 	return ""
 }

@@ -17,7 +17,6 @@ const (
 	ExpiredPairsPerAdd = expiredPairsPerAdd
 	MaxDocumentBytes   = maxDocumentBytes
 	MaxGroupName       = maxGroupName
-	MaxKeptParts       = maxKeptParts
 	MaxValueAdvice     = maxValueAdvice
 	PendingBatch       = pendingBatch
 	SortItemOverhead   = sortItemOverhead

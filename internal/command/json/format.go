@@ -1,9 +1,10 @@
-package command
+package json
 
 import (
 	"errors"
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/jsondoc"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/tree"
@@ -14,13 +15,9 @@ import (
 // A write of the whole document makes it flat: one piece in the key's record, like a string. A partial write of
 // a document above tree.Config.FlatBytes makes it paged, and later ones replace only the pieces that they touch.
 // Every command joins all pieces, because a path is found by scanning the text.
-//
-// Rejected: an item for each value, or a binary format, which slow down the common whole reads and writes; JSONPath
-// libraries, which lose the order of members and can't be suspended; secondary indexes, which would make every write
-// a transaction on the index.
 
 // jsonHost connects package jsondoc to the budgets of a run.
-type jsonHost struct{ e *Env }
+type jsonHost struct{ e *command.Env }
 
 // scannedBytesPerUnit converts the work of package jsondoc to the unit of tree.Reader.Charge.
 const scannedBytesPerUnit = 48
@@ -30,7 +27,7 @@ func (h jsonHost) Charge(bytes int) { h.e.Trees.Charge(bytes / scannedBytesPerUn
 
 // Reserve implements jsondoc.Host. All memory of a command counts as that of its reply.
 func (h jsonHost) Reserve(bytes int) bool {
-	if bytes > MaxReplyBytes {
+	if bytes > command.MaxReplyBytes {
 		return false
 	}
 	h.e.ReserveReply(bytes)
@@ -38,31 +35,31 @@ func (h jsonHost) Reserve(bytes int) bool {
 }
 
 // newJSONMeter returns the meter for one command.
-func (e *Env) newJSONMeter() *jsondoc.Meter { return &jsondoc.Meter{Host: jsonHost{e}} }
+func newJSONMeter(e *command.Env) *jsondoc.Meter { return &jsondoc.Meter{Host: jsonHost{e}} }
 
 // putJSON stores a canonical text as a flat document, and keeps the expiry.
-func (r *Record) putJSON(text []byte, e *Env) {
-	r.PutFlat(kv.TypeJSON, e.newJSONMeter().Append(tree.NewFlat(len(text)), text), e)
+func putJSON(r *command.Record, text []byte, e *command.Env) {
+	r.PutFlat(kv.TypeJSON, newJSONMeter(e).Append(tree.NewFlat(len(text)), text), e)
 }
 
 // document is the JSON value of a record during a command. It has no text before load.
 type document struct {
 	jsondoc.Doc
-	r     *Record
-	e     *Env
+	r     *command.Record
+	e     *command.Env
 	pages *tree.Collection // nil if the document is flat
 	ends  []int            // the offset behind each piece
 }
 
-func (r *Record) newDocument(m *jsondoc.Meter, e *Env) *document {
+func newDocument(r *command.Record, m *jsondoc.Meter, e *command.Env) *document {
 	return &document{Doc: jsondoc.Open(nil, m), r: r, e: e}
 }
 
 // holdsOtherThanJSON reports whether the key exists and is no document.
-func (r *Record) holdsOtherThanJSON() bool { return r.Live && r.Type != kv.TypeJSON }
+func holdsOtherThanJSON(r *command.Record) bool { return r.Live && r.Type != kv.TypeJSON }
 
 // lacksPages is the reply of a run whose results are void.
-var lacksPages = ErrorReply("ERR the document is not in memory")
+var lacksPages = command.ErrorReply("ERR the document is not in memory")
 
 // load reads the text of a live JSON record. It returns false if the run lacks pages.
 func (d *document) load() bool {
@@ -94,14 +91,14 @@ func (d *document) load() bool {
 }
 
 // jsonError returns the reply for an error of package jsondoc.
-func jsonError(err error) Reply {
+func jsonError(err error) command.Reply {
 	switch {
 	case errors.Is(err, jsondoc.ErrMemory):
-		return ErrorReply(ErrReplyTooLarge)
+		return command.ErrorReply(command.ErrReplyTooLarge)
 	case errors.Is(err, jsondoc.ErrTooLong):
-		return ErrorReply(ErrTooLong)
+		return command.ErrorReply(command.ErrTooLong)
 	}
-	return ErrorReply("ERR " + err.Error())
+	return command.ErrorReply("ERR " + err.Error())
 }
 
 // check returns the pending edits, or the limit that they or the command exceed.
@@ -119,12 +116,12 @@ func (d *document) check() ([]jsondoc.Edit, error) {
 
 // finish writes the pending edits, if there are any, and returns reply. If that is an error, or if a limit is
 // exceeded, it changes nothing.
-func (d *document) finish(event string, reply Reply) Reply {
+func (d *document) finish(event string, reply command.Reply) command.Reply {
 	edits, err := d.check()
 	if err != nil {
 		return jsonError(err)
 	}
-	if reply.Kind != Error && len(edits) > 0 {
+	if reply.Kind != command.Error && len(edits) > 0 {
 		d.write(edits)
 		d.r.AddEvent(event)
 	}

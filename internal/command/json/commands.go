@@ -1,26 +1,28 @@
-package command
+package json
 
 import (
 	"errors"
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/jsondoc"
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // The commands that write or delete JSON values of any type.
 var (
-	_ = registerJSON(Command{Name: "json.set"}, 2, jsonSet)
-	_ = registerJSON(Command{Name: "json.merge"}, 1, jsonMerge)
-	_ = registerJSON(Command{Name: "json.del"}, 0, jsonDel)
-	_ = registerJSON(Command{Name: "json.forget"}, 0, jsonDel)
-	_ = registerJSON(Command{Name: "json.clear"}, 0, jsonClear)
-	_ = RegisterOnKeys(Command{Name: "json.mset", Parse: packTriples}, jsonMSet)
+	_ = registerJSON(command.Command{Name: "json.set"}, 2, jsonSet)
+	_ = registerJSON(command.Command{Name: "json.merge"}, 1, jsonMerge)
+	_ = registerJSON(command.Command{Name: "json.del"}, 0, jsonDel)
+	_ = registerJSON(command.Command{Name: "json.forget"}, 0, jsonDel)
+	_ = registerJSON(command.Command{Name: "json.clear"}, 0, jsonClear)
+	_ = command.RegisterOnKeys(command.Command{Name: "json.mset", Parse: packTriples}, jsonMSet)
 )
 
 // The errors of writes, worded as in Redis.
 var (
-	noDocument = ErrorReply("ERR could not perform this operation on a key that doesn't exist")
+	wrongType  = command.ErrorReply(command.ErrWrongType)
+	noDocument = command.ErrorReply("ERR could not perform this operation on a key that doesn't exist")
 
 	errNotRoot    = errors.New("new objects must be created at the root")
 	errNotStatic  = errors.New("wrong static path")
@@ -32,8 +34,8 @@ var errFormatOption = errors.New("the option FORMAT is not supported")
 // beginsWithFormatOption reports whether args begin with FORMAT and the name of a format. Before any other word,
 // "format" is a legacy path.
 func beginsWithFormatOption(args [][]byte) bool {
-	isFormat := func(name string) bool { return EqualFold(args[1], name) }
-	return len(args) > 1 && EqualFold(args[0], "format") &&
+	isFormat := func(name string) bool { return command.EqualFold(args[1], name) }
+	return len(args) > 1 && command.EqualFold(args[0], "format") &&
 		slices.ContainsFunc([]string{"string", "strings", "json", "expand", "expand1"}, isFormat)
 }
 
@@ -51,19 +53,19 @@ var legacyRoot = []byte(".")
 
 // jsonHandler runs a command on a document that is not loaded yet, and whose key may not exist. args follow the
 // path.
-type jsonHandler func(d *document, p jsondoc.Path, args [][]byte) Reply
+type jsonHandler func(d *document, p jsondoc.Path, args [][]byte) command.Reply
 
 // run calls the handler, unless the path is invalid or the key has another type.
-func (h jsonHandler) run(r *Record, path []byte, args [][]byte, e *Env) Reply {
-	m := e.newJSONMeter()
+func (h jsonHandler) run(r *command.Record, path []byte, args [][]byte, e *command.Env) command.Reply {
+	m := newJSONMeter(e)
 	p, err := jsondoc.ParsePath(path, m)
 	if err != nil {
 		return jsonError(err)
 	}
-	if r.holdsOtherThanJSON() {
+	if holdsOtherThanJSON(r) {
 		return wrongType
 	}
-	return h(r.newDocument(m, e), p, args)
+	return h(newDocument(r, m, e), p, args)
 }
 
 // anyNumber is the limit of a command whose last argument repeats.
@@ -71,15 +73,15 @@ const anyNumber = -1
 
 // registerJSON registers a command whose key is followed by a path, which its arity may make optional, and by up
 // to maxArgs further arguments.
-func registerJSON(c Command, maxArgs int, h jsonHandler) *Command {
-	return RegisterOnKey(c, func(r *Record, args [][]byte, e *Env) Reply {
+func registerJSON(c command.Command, maxArgs int, h jsonHandler) *command.Command {
+	return command.RegisterOnKey(c, func(r *command.Record, args [][]byte, e *command.Env) command.Reply {
 		switch {
 		case len(args) == 0:
 			return h.run(r, legacyRoot, nil, e)
 		case hasFormatOption(args):
 			return jsonError(errFormatOption)
 		case maxArgs != anyNumber && len(args)-1 > maxArgs:
-			return ErrorReply(ArityError(c.Name))
+			return command.ErrorReply(command.ArityError(c.Name))
 		}
 		return h.run(r, args[0], args[1:], e)
 	})
@@ -99,16 +101,16 @@ func parseJSONValue(arg []byte, m *jsondoc.Meter) (v jsonValue, err error) {
 // fitsAt reports whether the value may be inside this many containers.
 func (v jsonValue) fitsAt(depth int) bool { return depth+v.depth <= jsondoc.MaxDepth }
 
-func jsonSet(d *document, p jsondoc.Path, args [][]byte) Reply {
-	var condition Flag
+func jsonSet(d *document, p jsondoc.Path, args [][]byte) command.Reply {
+	var condition command.Flag
 	switch {
 	case len(args) == 1:
-	case EqualFold(args[1], "nx"):
-		condition = NX
-	case EqualFold(args[1], "xx"):
-		condition = XX
+	case command.EqualFold(args[1], "nx"):
+		condition = command.NX
+	case command.EqualFold(args[1], "xx"):
+		condition = command.XX
 	default:
-		return ErrorReply(ErrSyntax)
+		return command.ErrorReply(command.ErrSyntax)
 	}
 	v, err := parseJSONValue(args[0], d.Meter)
 	if err != nil {
@@ -118,16 +120,16 @@ func jsonSet(d *document, p jsondoc.Path, args [][]byte) Reply {
 }
 
 // set stores a value at a path. It does not read a document that it replaces.
-func (d *document) set(p jsondoc.Path, v jsonValue, condition Flag, event string) Reply {
+func (d *document) set(p jsondoc.Path, v jsonValue, condition command.Flag, event string) command.Reply {
 	switch {
-	case !d.r.Live && condition == XX, d.r.Live && p.IsRoot() && condition == NX:
-		return Reply{Kind: Nil}
+	case !d.r.Live && condition == command.XX, d.r.Live && p.IsRoot() && condition == command.NX:
+		return command.Reply{Kind: command.Nil}
 	case p.IsRoot() && int64(len(v.text)) > d.e.MaxValue:
-		return ErrorReply(ErrTooLong)
+		return command.ErrorReply(command.ErrTooLong)
 	case p.IsRoot():
-		d.r.putJSON(v.text, d.e)
+		putJSON(d.r, v.text, d.e)
 		d.r.AddEvent(event)
-		return Reply{Kind: OK}
+		return command.Reply{Kind: command.OK}
 	case !d.r.Live:
 		return jsonError(errNotRoot)
 	}
@@ -139,11 +141,11 @@ func (d *document) set(p jsondoc.Path, v jsonValue, condition Flag, event string
 }
 
 // editPath adds the edits that store a value at a path other than the root.
-func (d *document) editPath(p jsondoc.Path, v jsonValue, condition Flag) Reply {
+func (d *document) editPath(p jsondoc.Path, v jsonValue, condition command.Flag) command.Reply {
 	exists := false
 	for n := range d.Select(p) {
-		if condition == NX {
-			return Reply{Kind: Nil}
+		if condition == command.NX {
+			return command.Reply{Kind: command.Nil}
 		}
 		if !v.fitsAt(n.Depth) {
 			return jsonError(jsondoc.ErrDepth)
@@ -153,16 +155,16 @@ func (d *document) editPath(p jsondoc.Path, v jsonValue, condition Flag) Reply {
 	}
 	switch {
 	case exists:
-		return Reply{Kind: OK}
-	case condition == XX:
-		return Reply{Kind: Nil}
+		return command.Reply{Kind: command.OK}
+	case condition == command.XX:
+		return command.Reply{Kind: command.Nil}
 	}
 	return d.addMember(p, v)
 }
 
 // addMember adds the edit that creates the member at a path without matches. It replies nil if the path's parent
 // is not an object.
-func (d *document) addMember(p jsondoc.Path, v jsonValue) Reply {
+func (d *document) addMember(p jsondoc.Path, v jsonValue) command.Reply {
 	if !p.IsStatic() {
 		return jsonError(errNotStatic)
 	}
@@ -172,17 +174,17 @@ func (d *document) addMember(p jsondoc.Path, v jsonValue) Reply {
 	}
 	parent, found := d.First(parentPath)
 	if !found || d.Kind(parent) != jsondoc.Object {
-		return Reply{Kind: Nil}
+		return command.Reply{Kind: command.Nil}
 	}
 	if !v.fitsAt(parent.Depth + 1) {
 		return jsonError(jsondoc.ErrDepth)
 	}
 	d.Reserve(len(v.text))
 	d.InsertLast(parent, d.NewList(slices.Concat(name, []byte(":"), v.text)))
-	return Reply{Kind: OK}
+	return command.Reply{Kind: command.OK}
 }
 
-func jsonMerge(d *document, p jsondoc.Path, args [][]byte) Reply {
+func jsonMerge(d *document, p jsondoc.Path, args [][]byte) command.Reply {
 	const event = "json.merge"
 	patch, err := parseJSONValue(args[0], d.Meter)
 	if err != nil {
@@ -206,28 +208,28 @@ func jsonMerge(d *document, p jsondoc.Path, args [][]byte) Reply {
 	if d.Err() == nil && len(d.Edits()) == 0 { // a patch without effect is a write too, for WATCH and events
 		d.Touch()
 	}
-	return d.finish(event, Reply{Kind: OK})
+	return d.finish(event, command.Reply{Kind: command.OK})
 }
 
 // packTriples is PackArgs for JSON.MSET.
-func packTriples(c *Command, argv [][]byte, a *Args) string {
+func packTriples(c *command.Command, argv [][]byte, a *command.Args) string {
 	if len(argv)%3 != 1 {
-		return ArityError(c.Name)
+		return command.ArityError(c.Name)
 	}
-	return PackArgs(c, argv, a)
+	return command.PackArgs(c, argv, a)
 }
 
 // jsonAssignment is a triple of JSON.MSET.
 type jsonAssignment struct {
-	r     *Record
+	r     *command.Record
 	path  jsondoc.Path
 	value jsonValue
 }
 
 // jsonMSet rehearses all assignments before it makes the first, because a record cannot be rolled back. As in
 // Redis, it skips a triple whose path has no parent object.
-func jsonMSet(rs []*Record, args [][]byte, e *Env) Reply {
-	m := e.newJSONMeter()
+func jsonMSet(rs []*command.Record, args [][]byte, e *command.Env) command.Reply {
+	m := newJSONMeter(e)
 	all := make([]jsonAssignment, len(rs))
 	for i, r := range rs {
 		path, err := jsondoc.ParsePath(args[3*i+1], m)
@@ -238,51 +240,51 @@ func jsonMSet(rs []*Record, args [][]byte, e *Env) Reply {
 		if err != nil {
 			return jsonError(err)
 		}
-		if r.holdsOtherThanJSON() {
+		if holdsOtherThanJSON(r) {
 			return wrongType
 		}
 		all[i] = jsonAssignment{r, path, value}
 	}
 	held := m.Held()
 	reply := rehearseAssignments(all, m, e)
-	for i := 0; i < len(all) && reply.Kind != Error; i++ { // only a run that lacks pages can still fail
+	for i := 0; i < len(all) && reply.Kind != command.Error; i++ { // only a run that lacks pages can still fail
 		m.Release(m.Held() - held)
-		reply = all[i].r.newDocument(m, e).set(all[i].path, all[i].value, 0, "json.mset")
+		reply = newDocument(all[i].r, m, e).set(all[i].path, all[i].value, 0, "json.mset")
 	}
-	if reply.Kind == Error {
+	if reply.Kind == command.Error {
 		return reply
 	}
-	return Reply{Kind: OK}
+	return command.Reply{Kind: command.OK}
 }
 
 // rehearseAssignments returns the error of the first assignment that would fail, or OK. It changes no record.
-func rehearseAssignments(all []jsonAssignment, m *jsondoc.Meter, e *Env) Reply {
-	lastUse := map[*Record]int{}
+func rehearseAssignments(all []jsonAssignment, m *jsondoc.Meter, e *command.Env) command.Reply {
+	lastUse := map[*command.Record]int{}
 	for i, a := range all {
 		lastUse[a.r] = i
 	}
-	texts := map[*Record][]byte{} // of the documents that were assigned to, and will be again
+	texts := map[*command.Record][]byte{} // of the documents that were assigned to, and will be again
 	for i, a := range all {
 		held := m.Held() - len(texts[a.r])
 		text, reply := a.rehearse(texts[a.r], i < lastUse[a.r], m, e)
-		if reply.Kind == Error {
+		if reply.Kind == command.Error {
 			return reply
 		}
 		texts[a.r] = text
 		m.Release(m.Held() - held - len(text))
 	}
-	return Reply{Kind: OK}
+	return command.Reply{Kind: command.OK}
 }
 
 // rehearse returns the reply of an assignment to a text, or to the record if before is nil. If needsResult is
 // true, it also returns the new text.
-func (a jsonAssignment) rehearse(before []byte, needsResult bool, m *jsondoc.Meter, e *Env) (after []byte, reply Reply) {
-	d := a.r.newDocument(m, e)
+func (a jsonAssignment) rehearse(before []byte, needsResult bool, m *jsondoc.Meter, e *command.Env) (after []byte, reply command.Reply) {
+	d := newDocument(a.r, m, e)
 	switch {
 	case a.path.IsRoot() && int64(len(a.value.text)) > e.MaxValue:
-		return nil, ErrorReply(ErrTooLong)
+		return nil, command.ErrorReply(command.ErrTooLong)
 	case a.path.IsRoot():
-		return a.value.text, Reply{Kind: OK}
+		return a.value.text, command.Reply{Kind: command.OK}
 	case before != nil:
 		d.Doc = jsondoc.Open(before, m)
 	case !a.r.Live:
@@ -303,21 +305,21 @@ func (a jsonAssignment) rehearse(before []byte, needsResult bool, m *jsondoc.Met
 	if !granted {
 		return nil, jsonError(jsondoc.ErrMemory)
 	}
-	if reply.Kind != Error && needsResult {
+	if reply.Kind != command.Error && needsResult {
 		after = d.Apply(nil, 0, len(d.Text), edits)
 	}
 	return after, reply
 }
 
-func jsonDel(d *document, p jsondoc.Path, _ [][]byte) Reply {
+func jsonDel(d *document, p jsondoc.Path, _ [][]byte) command.Reply {
 	const event = "json.del"
 	if !d.r.Live {
-		return IntReply(0)
+		return command.IntReply(0)
 	}
 	if p.IsRoot() {
 		d.r.AddEvent(event)
 		d.r.Delete()
-		return IntReply(1)
+		return command.IntReply(1)
 	}
 	loaded := d.load()
 	if !loaded {
@@ -327,9 +329,9 @@ func jsonDel(d *document, p jsondoc.Path, _ [][]byte) Reply {
 	if count > 0 && d.e.Level >= kv.LevelSites && d.becomesEmpty() {
 		d.r.AddEvent(event)
 		d.r.Delete()
-		return IntReply(int64(count))
+		return command.IntReply(int64(count))
 	}
-	return d.finish(event, IntReply(int64(count)))
+	return d.finish(event, command.IntReply(int64(count)))
 }
 
 // becomesEmpty reports whether the pending deletions leave only the brackets of the root.
@@ -341,7 +343,7 @@ func (d *document) becomesEmpty() bool {
 // The values that JSON.CLEAR leaves.
 var emptyObject, emptyArray, zeroNumber = []byte("{}"), []byte("[]"), []byte("0")
 
-func jsonClear(d *document, p jsondoc.Path, _ [][]byte) Reply {
+func jsonClear(d *document, p jsondoc.Path, _ [][]byte) command.Reply {
 	if !d.r.Live {
 		return noDocument
 	}
@@ -362,5 +364,5 @@ func jsonClear(d *document, p jsondoc.Path, _ [][]byte) Reply {
 			}
 		}
 	}
-	return d.finish("json.clear", IntReply(int64(len(d.Edits()))))
+	return d.finish("json.clear", command.IntReply(int64(len(d.Edits()))))
 }

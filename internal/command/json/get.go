@@ -1,22 +1,23 @@
-package command
+package json
 
 import (
 	"bytes"
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/jsondoc"
 	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // The commands that return JSON values as text.
 var (
-	_ = RegisterOnKey(Command{Name: "json.get", MinArgsForValue: 2}, jsonGet)
-	_ = RegisterOnKeys(Command{Name: "json.mget", MinArgsForValue: 2}, jsonMGet)
+	_ = command.RegisterOnKey(command.Command{Name: "json.get", MinArgsForValue: 2}, jsonGet)
+	_ = command.RegisterOnKeys(command.Command{Name: "json.mget", MinArgsForValue: 2}, jsonMGet)
 )
 
 // noPath returns the error for a legacy path without a match.
-func noPath(path []byte, suffix string) Reply {
-	return ErrorReply("ERR Path '" + string(path) + "' does not exist" + suffix)
+func noPath(path []byte, suffix string) command.Reply {
+	return command.ErrorReply("ERR Path '" + string(path) + "' does not exist" + suffix)
 }
 
 // excerpt collects the parts of a reply in two passes. The first measures it, so that its memory is reserved and
@@ -50,9 +51,9 @@ func (x *excerpt) add(part []byte) {
 }
 
 // read returns the values of one path of a loaded document as text, or an object with a member for each of several.
-func (d *document) read(paths ...jsondoc.Path) Reply {
+func (d *document) read(paths ...jsondoc.Path) command.Reply {
 	if len(paths) == 1 && paths[0].Legacy && paths[0].IsRoot() {
-		return Reply{Kind: Bulk, Bytes: d.Text}
+		return command.Reply{Kind: command.Bulk, Bytes: d.Text}
 	}
 	x := excerpt{Meter: d.Meter}
 	unmatched := d.addPaths(&x, paths)
@@ -71,7 +72,7 @@ func (d *document) read(paths ...jsondoc.Path) Reply {
 			x.add(part)
 		}
 	}
-	return d.finish("", Reply{Kind: Bulk, Bytes: x.text})
+	return d.finish("", command.Reply{Kind: command.Bulk, Bytes: x.text})
 }
 
 // addPaths adds the reply of read to an excerpt, or returns a legacy path that has no match. Several paths count as
@@ -133,16 +134,16 @@ func parseJSONGet(args [][]byte, m *jsondoc.Meter) (l jsondoc.Layout, paths []js
 	for ; len(args) > 0; args = args[1:] {
 		var option *[]byte
 		switch {
-		case EqualFold(args[0], "noescape"): // without effect since RedisJSON 2
+		case command.EqualFold(args[0], "noescape"): // without effect since RedisJSON 2
 			continue
 		case beginsWithFormatOption(args):
 			return l, nil, errFormatOption
 		case len(args) == 1:
-		case EqualFold(args[0], "indent"):
+		case command.EqualFold(args[0], "indent"):
 			option = &l.Indent
-		case EqualFold(args[0], "newline"):
+		case command.EqualFold(args[0], "newline"):
 			option = &l.Newline
-		case EqualFold(args[0], "space"):
+		case command.EqualFold(args[0], "space"):
 			option = &l.Space
 		}
 		if option != nil {
@@ -162,23 +163,23 @@ func parseJSONGet(args [][]byte, m *jsondoc.Meter) (l jsondoc.Layout, paths []js
 	return l, paths, nil
 }
 
-func jsonGet(r *Record, args [][]byte, e *Env) Reply {
-	d := r.newDocument(e.newJSONMeter(), e)
+func jsonGet(r *command.Record, args [][]byte, e *command.Env) command.Reply {
+	d := newDocument(r, newJSONMeter(e), e)
 	layout, paths, err := parseJSONGet(args, d.Meter)
 	switch {
 	case err != nil:
 		return jsonError(err)
-	case r.holdsOtherThanJSON():
+	case holdsOtherThanJSON(r):
 		return wrongType
 	case !r.Live:
-		return r.LookedUp(Reply{Kind: Nil})
+		return r.LookedUp(command.Reply{Kind: command.Nil})
 	}
 	loaded := d.load()
 	if !loaded {
 		return lacksPages
 	}
 	reply := d.read(paths...)
-	if reply.Kind == Bulk {
+	if reply.Kind == command.Bulk {
 		result := jsondoc.Open(reply.Bytes, d.Meter)
 		reply.Bytes = result.Format(layout)
 		if reply.Bytes == nil {
@@ -189,22 +190,22 @@ func jsonGet(r *Record, args [][]byte, e *Env) Reply {
 }
 
 // jsonMGet replies nil for a key that is no document, or that lacks a legacy path.
-func jsonMGet(rs []*Record, args [][]byte, e *Env) Reply {
-	m := e.newJSONMeter()
+func jsonMGet(rs []*command.Record, args [][]byte, e *command.Env) command.Reply {
+	m := newJSONMeter(e)
 	p, err := jsondoc.ParsePath(args[len(args)-1], m)
 	if err != nil {
 		return jsonError(err)
 	}
-	reply := Reply{Kind: Array}
+	reply := command.Reply{Kind: command.Array}
 	for _, r := range rs {
 		reply = r.LookedUp(reply)
-		d, one, held := r.newDocument(m, e), Reply{Kind: Nil}, m.Held()
+		d, one, held := newDocument(r, m, e), command.Reply{Kind: command.Nil}, m.Held()
 		loaded := r.Live && r.Type == kv.TypeJSON && d.load() // after missing pages, the other keys request theirs
 		if loaded {
 			one = d.read(p)
 		}
-		if one.Kind != Bulk {
-			one = Reply{Kind: Nil}
+		if one.Kind != command.Bulk {
+			one = command.Reply{Kind: command.Nil}
 		}
 		m.Release(m.Held() - held)
 		d.addElement(&reply, one)
@@ -216,8 +217,8 @@ func jsonMGet(rs []*Record, args [][]byte, e *Env) Reply {
 }
 
 // addElement appends an element to an aggregate reply, and accounts for it. It adds nothing without the memory.
-func (d *document) addElement(to *Reply, element Reply) {
-	size := ReplyHeaderSize + len(element.Text) + len(element.Bytes)
+func (d *document) addElement(to *command.Reply, element command.Reply) {
+	size := command.ReplyHeaderSize + len(element.Text) + len(element.Bytes)
 	d.Charge(size)
 	granted := d.Reserve(size)
 	if granted {
@@ -227,8 +228,8 @@ func (d *document) addElement(to *Reply, element Reply) {
 }
 
 // copyOf returns a Bulk reply that does not keep the rest of the document in memory.
-func (d *document) copyOf(b []byte) Reply {
+func (d *document) copyOf(b []byte) command.Reply {
 	d.Reserve(len(b))
 	d.Charge(len(b))
-	return Reply{Kind: Bulk, Bytes: bytes.Clone(b)}
+	return command.Reply{Kind: command.Bulk, Bytes: bytes.Clone(b)}
 }

@@ -1,4 +1,4 @@
-package command_test
+package json
 
 import (
 	"strconv"
@@ -366,7 +366,7 @@ func TestJSONReportsOfOtherServers(t *testing.T) {
 }
 
 func TestJSONGetOfManyValues(t *testing.T) {
-	list := "[" + strings.ReplaceAll(keyspace.Numbered("#", 0, command.MaxKeptParts), " ", ",") + "]"
+	list := "[" + strings.ReplaceAll(keyspace.Numbered("#", 0, maxKeptParts), " ", ",") + "]"
 	s := keyspace.NewPaged(t, keyspace.InMemory)
 	s.MaxValue = 1 << 20
 	s.ExpectReplies(`

@@ -1,9 +1,10 @@
-package command
+package json
 
 import (
 	"fmt"
 	"iter"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/jsondoc"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/rdb"
@@ -11,7 +12,7 @@ import (
 )
 
 func init() {
-	RegisterType(kv.TypeJSON, DataType{
+	command.RegisterType(kv.TypeJSON, command.DataType{
 		ListMembers: listDocument,
 		Build:       buildDocument,
 		Snapshot:    snapshotDocument,
@@ -20,20 +21,20 @@ func init() {
 }
 
 // listDocument returns the whole text as the only member, or nothing if the run lacks pages.
-func listDocument(r *Record, value *rdb.Record, e *Env) iter.Seq[rdb.Member] {
+func listDocument(r *command.Record, value *rdb.Record, e *command.Env) iter.Seq[rdb.Member] {
 	value.Len = 1
 	return func(yield func(rdb.Member) bool) {
-		d := r.newDocument(e.newJSONMeter(), e)
+		d := newDocument(r, newJSONMeter(e), e)
 		if d.load() {
 			yield(rdb.Member{Name: d.Text})
 		}
 	}
 }
 
-func buildDocument(r *Record, document rdb.Members, e *Env) (commit func(), err error) {
+func buildDocument(r *command.Record, document rdb.Members, e *command.Env) (commit func(), err error) {
 	var text []byte
 	err = document(func(m *rdb.Member) (err error) {
-		text, _, err = jsondoc.Canonical(m.Name, e.newJSONMeter())
+		text, _, err = jsondoc.Canonical(m.Name, newJSONMeter(e))
 		return err
 	})
 	if err == nil && int64(len(text)) > e.MaxValue {
@@ -41,19 +42,21 @@ func buildDocument(r *Record, document rdb.Members, e *Env) (commit func(), err 
 	}
 	return func() {
 		r.Expiry = 0
-		r.putJSON(text, e)
+		putJSON(r, text, e)
 	}, err
 }
 
 // snapshotDocument returns the pieces. The reader joins them, so that the router needs no memory for the whole text.
-func snapshotDocument(r *Record, e *Env) (all Range, name string) {
-	addPiece := func(reply *Reply, it tree.Item) { reply.Add(Reply{Kind: Bulk, Bytes: it.Value}) }
-	return Range{Kind: Array, Add: addPiece, To: e.Trees.Open(r.Value).Len(0)}, r.Type.String()
+func snapshotDocument(r *command.Record, e *command.Env) (all command.Range, name string) {
+	addPiece := func(reply *command.Reply, it tree.Item) {
+		reply.Add(command.Reply{Kind: command.Bulk, Bytes: it.Value})
+	}
+	return command.Range{Kind: command.Array, Add: addPiece, To: e.Trees.Open(r.Value).Len(0)}, r.Type.String()
 }
 
 // salvageDocument turns the key into a list of the intact stretches of its text. A document that lacks a
 // part is not valid, and any repair would give applications data that no client wrote.
-func salvageDocument(r *Record, e *Env) (saved int, note string) {
+func salvageDocument(r *command.Record, e *command.Env) (saved int, note string) {
 	damaged, parts := e.Trees.OpenDamaged(r.Value), e.Trees.Open(nil)
 	var part []byte
 	for rank := range damaged.Len(0) + 1 { // the rank past the end completes the last part

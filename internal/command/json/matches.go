@@ -1,4 +1,4 @@
-package command
+package json
 
 import (
 	"errors"
@@ -6,21 +6,22 @@ import (
 	"math/big"
 	"strconv"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/jsondoc"
 )
 
 // The JSON commands that reply once for each match of their path, other than those for arrays.
 var (
-	_ = registerJSON(Command{Name: "json.type"}, 0, jsonType)
-	_ = registerJSON(Command{Name: "json.resp", MinArgsForValue: 2}, 0, jsonResp)
-	_ = registerJSON(Command{Name: "json.strlen"}, 0, jsonStrLen)
-	_ = registerJSON(Command{Name: "json.objlen"}, 0, jsonObjLen)
-	_ = registerJSON(Command{Name: "json.objkeys", MinArgsForValue: 2}, 0, jsonObjKeys)
-	_ = registerJSON(Command{Name: "json.toggle"}, 0, jsonToggle)
-	_ = registerJSON(Command{Name: "json.numincrby"}, 1, jsonAddition.run)
-	_ = registerJSON(Command{Name: "json.nummultby"}, 1, jsonMultiplication.run)
-	_ = RegisterOnKey(Command{Name: "json.strappend"}, jsonStrAppend)
-	_ = RegisterOnKey(Command{Name: "json.debug|memory", Differs: "returns the length of the compact text."}, jsonDebugMemory)
+	_ = registerJSON(command.Command{Name: "json.type"}, 0, jsonType)
+	_ = registerJSON(command.Command{Name: "json.resp", MinArgsForValue: 2}, 0, jsonResp)
+	_ = registerJSON(command.Command{Name: "json.strlen"}, 0, jsonStrLen)
+	_ = registerJSON(command.Command{Name: "json.objlen"}, 0, jsonObjLen)
+	_ = registerJSON(command.Command{Name: "json.objkeys", MinArgsForValue: 2}, 0, jsonObjKeys)
+	_ = registerJSON(command.Command{Name: "json.toggle"}, 0, jsonToggle)
+	_ = registerJSON(command.Command{Name: "json.numincrby"}, 1, jsonAddition.run)
+	_ = registerJSON(command.Command{Name: "json.nummultby"}, 1, jsonMultiplication.run)
+	_ = command.RegisterOnKey(command.Command{Name: "json.strappend"}, jsonStrAppend)
+	_ = command.RegisterOnKey(command.Command{Name: "json.debug|memory", Differs: "returns the length of the compact text."}, jsonDebugMemory)
 )
 
 // jsonQuery describes a command that reads each match of a path.
@@ -31,10 +32,10 @@ type jsonQuery struct {
 
 // run replies with an array of the answers, which has nil for each value of another kind. For a legacy path it
 // replies with the answer for the first match.
-func (q jsonQuery) run(d *document, p jsondoc.Path, answer func(jsondoc.Node) Reply) Reply {
+func (q jsonQuery) run(d *document, p jsondoc.Path, answer func(jsondoc.Node) command.Reply) command.Reply {
 	switch {
 	case !d.r.Live && (p.Legacy || q.kind == 0):
-		return d.r.LookedUp(Reply{Kind: Nil})
+		return d.r.LookedUp(command.Reply{Kind: command.Nil})
 	case !d.r.Live:
 		return d.r.LookedUp(noDocument)
 	}
@@ -45,9 +46,9 @@ func (q jsonQuery) run(d *document, p jsondoc.Path, answer func(jsondoc.Node) Re
 	if p.Legacy {
 		return d.r.LookedUp(d.finish("", q.answerFirst(d, p, answer)))
 	}
-	all := Reply{Kind: Array}
+	all := command.Reply{Kind: command.Array}
 	for n := range d.Select(p) {
-		one := Reply{Kind: Nil}
+		one := command.Reply{Kind: command.Nil}
 		if q.accepts(d.Kind(n)) {
 			held := d.Held()
 			one = answer(n)
@@ -60,15 +61,15 @@ func (q jsonQuery) run(d *document, p jsondoc.Path, answer func(jsondoc.Node) Re
 
 func (q jsonQuery) accepts(k jsondoc.Kind) bool { return q.kind == 0 || q.kind == k }
 
-func (q jsonQuery) answerFirst(d *document, p jsondoc.Path, answer func(jsondoc.Node) Reply) Reply {
+func (q jsonQuery) answerFirst(d *document, p jsondoc.Path, answer func(jsondoc.Node) command.Reply) command.Reply {
 	n, found := d.First(p)
 	switch {
 	case !found && q.nilIfNoMatch:
-		return Reply{Kind: Nil}
+		return command.Reply{Kind: command.Nil}
 	case !found:
 		return noPath(p.Text, "")
 	case !q.accepts(d.Kind(n)):
-		return ErrorReply("WRONGTYPE wrong type of path value - expected " + q.kind.String() + " but found " + d.typeName(n))
+		return command.ErrorReply("WRONGTYPE wrong type of path value - expected " + q.kind.String() + " but found " + d.typeName(n))
 	}
 	return answer(n)
 }
@@ -87,9 +88,9 @@ var noMatchSuffixes = map[jsondoc.Kind]string{
 
 // run makes the edits and writes the document. It replies as collect does, or for a legacy path with the last
 // result.
-func (u jsonUpdate) run(d *document, p jsondoc.Path, edit func(jsondoc.Node) Reply) Reply {
+func (u jsonUpdate) run(d *document, p jsondoc.Path, edit func(jsondoc.Node) command.Reply) command.Reply {
 	all, last := u.collect(d, p, edit)
-	if p.Legacy || last.Kind == Error {
+	if p.Legacy || last.Kind == command.Error {
 		return d.finish(u.event, last)
 	}
 	return d.finish(u.event, all)
@@ -97,7 +98,7 @@ func (u jsonUpdate) run(d *document, p jsondoc.Path, edit func(jsondoc.Node) Rep
 
 // collect calls edit for each match of the right kind. all is an array of the results, with nil for the other
 // matches. last is the last result, or an error that ends the command.
-func (u jsonUpdate) collect(d *document, p jsondoc.Path, edit func(jsondoc.Node) Reply) (all, last Reply) {
+func (u jsonUpdate) collect(d *document, p jsondoc.Path, edit func(jsondoc.Node) command.Reply) (all, last command.Reply) {
 	if !d.r.Live {
 		return all, noDocument
 	}
@@ -105,17 +106,17 @@ func (u jsonUpdate) collect(d *document, p jsondoc.Path, edit func(jsondoc.Node)
 	if !loaded {
 		return all, lacksPages
 	}
-	all = Reply{Kind: Array}
+	all = command.Reply{Kind: command.Array}
 	if p.Legacy {
 		last = noPath(p.Text, noMatchSuffixes[u.kind])
 	}
 	for n := range d.Select(p) {
 		if d.Kind(n) != u.kind {
-			d.addElement(&all, Reply{Kind: Nil})
+			d.addElement(&all, command.Reply{Kind: command.Nil})
 			continue
 		}
 		last = edit(n)
-		if last.Kind == Error {
+		if last.Kind == command.Error {
 			break
 		}
 		d.addElement(&all, last)
@@ -135,26 +136,26 @@ func (d *document) typeName(n jsondoc.Node) string {
 }
 
 // either returns a reply that depends on the protocol.
-func (d *document) either(resp2, resp3 Reply) Reply {
-	reply := Reply{Kind: Either, Hits: resp2.Hits, Misses: resp2.Misses}
+func (d *document) either(resp2, resp3 command.Reply) command.Reply {
+	reply := command.Reply{Kind: command.Either, Hits: resp2.Hits, Misses: resp2.Misses}
 	d.addElement(&reply, resp2)
 	d.addElement(&reply, resp3)
 	return reply
 }
 
-func jsonType(d *document, p jsondoc.Path, _ [][]byte) Reply {
-	reply := jsonQuery{nilIfNoMatch: true}.run(d, p, func(n jsondoc.Node) Reply { return BulkReply(d.typeName(n)) })
-	if reply.Kind == Error {
+func jsonType(d *document, p jsondoc.Path, _ [][]byte) command.Reply {
+	reply := jsonQuery{nilIfNoMatch: true}.run(d, p, func(n jsondoc.Node) command.Reply { return command.BulkReply(d.typeName(n)) })
+	if reply.Kind == command.Error {
 		return reply
 	}
-	nested := Reply{Kind: Array}
+	nested := command.Reply{Kind: command.Array}
 	d.addElement(&nested, reply)
 	return d.finish("", d.either(reply, nested))
 }
 
-func jsonResp(d *document, p jsondoc.Path, _ [][]byte) Reply {
-	return jsonQuery{}.run(d, p, func(n jsondoc.Node) Reply {
-		reply, _ := NextReply(d.appendAsReply(nil, n))
+func jsonResp(d *document, p jsondoc.Path, _ [][]byte) command.Reply {
+	return jsonQuery{}.run(d, p, func(n jsondoc.Node) command.Reply {
+		reply, _ := command.NextReply(d.appendAsReply(nil, n))
 		return reply
 	})
 }
@@ -162,83 +163,85 @@ func jsonResp(d *document, p jsondoc.Path, _ [][]byte) Reply {
 // appendAsReply appends the encoded reply of JSON.RESP for a value. A container is an array that begins with its
 // opening bracket.
 func (d *document) appendAsReply(b []byte, n jsondoc.Node) []byte {
-	appendOne := func(r Reply) {
-		d.Charge(2*ReplyHeaderSize + len(r.Bytes))
-		d.Reserve(ReplyHeaderSize + len(r.Bytes))
-		b = r.Append(jsondoc.Grow(b, ReplyHeaderSize+len(r.Bytes)))
+	appendOne := func(r command.Reply) {
+		d.Charge(2*command.ReplyHeaderSize + len(r.Bytes))
+		d.Reserve(command.ReplyHeaderSize + len(r.Bytes))
+		b = r.Append(jsondoc.Grow(b, command.ReplyHeaderSize+len(r.Bytes)))
 	}
 	switch kind := d.Kind(n); kind {
 	case jsondoc.String:
-		appendOne(Reply{Kind: Bulk, Bytes: d.Unquote(d.Value(n))})
+		appendOne(command.Reply{Kind: command.Bulk, Bytes: d.Unquote(d.Value(n))})
 	case jsondoc.Boolean:
-		appendOne(Reply{Kind: Status, Bytes: d.Value(n)})
+		appendOne(command.Reply{Kind: command.Status, Bytes: d.Value(n)})
 	case jsondoc.Number:
 		appendOne(d.numberReply(d.Value(n)))
 	case jsondoc.Null:
-		appendOne(Reply{Kind: Nil})
+		appendOne(command.Reply{Kind: command.Nil})
 	default:
 		header, count := len(b), 1
-		appendOne(Reply{Kind: Array})
-		appendOne(Reply{Kind: Status, Bytes: d.Text[n.At : n.At+1]})
+		appendOne(command.Reply{Kind: command.Array})
+		appendOne(command.Reply{Kind: command.Status, Bytes: d.Text[n.At : n.At+1]})
 		for child := range d.Children(n) {
 			if d.Err() != nil {
 				break
 			}
 			if kind == jsondoc.Object {
-				appendOne(Reply{Kind: Bulk, Bytes: d.Unquote(d.Name(child))})
+				appendOne(command.Reply{Kind: command.Bulk, Bytes: d.Unquote(d.Name(child))})
 				count++
 			}
 			b = d.appendAsReply(b, child)
 			count++
 		}
-		CompleteHeader(b[header:], count)
+		command.CompleteHeader(b[header:], count)
 	}
 	return b
 }
 
 // numberReply returns a canonical number as an Int or a Double.
-func (d *document) numberReply(text []byte) Reply {
+func (d *document) numberReply(text []byte) command.Reply {
 	f, i, isInteger := d.ParseNumber(text)
 	if isInteger {
-		return IntReply(i)
+		return command.IntReply(i)
 	}
-	return ScoreReply(f)
+	return command.ScoreReply(f)
 }
 
-func jsonDebugMemory(r *Record, args [][]byte, e *Env) Reply {
+func jsonDebugMemory(r *command.Record, args [][]byte, e *command.Env) command.Reply {
 	switch afterKey := args[1:]; len(afterKey) {
 	case 0:
 		return jsonHandler(measureValues).run(r, legacyRoot, nil, e)
 	case 1:
 		return jsonHandler(measureValues).run(r, afterKey[0], nil, e)
 	}
-	return ErrorReply(ArityError("json.debug|memory"))
+	return command.ErrorReply(command.ArityError("json.debug|memory"))
 }
 
-func measureValues(d *document, p jsondoc.Path, _ [][]byte) Reply {
+func measureValues(d *document, p jsondoc.Path, _ [][]byte) command.Reply {
 	switch {
 	case !d.r.Live && p.Legacy:
-		return IntReply(0)
+		return command.IntReply(0)
 	case !d.r.Live:
-		return Reply{Kind: Array}
+		return command.Reply{Kind: command.Array}
 	}
-	return jsonQuery{}.run(d, p, func(n jsondoc.Node) Reply { return IntReply(int64(len(d.Value(n)))) })
+	return jsonQuery{}.run(d, p, func(n jsondoc.Node) command.Reply { return command.IntReply(int64(len(d.Value(n)))) })
 }
 
-func (d *document) countChildren(n jsondoc.Node) Reply { return IntReply(int64(d.Len(n))) }
+func (d *document) countChildren(n jsondoc.Node) command.Reply {
+	return command.IntReply(int64(d.Len(n)))
+}
 
-func jsonObjLen(d *document, p jsondoc.Path, _ [][]byte) Reply {
+func jsonObjLen(d *document, p jsondoc.Path, _ [][]byte) command.Reply {
 	if !d.r.Live && !p.Legacy {
 		return d.r.LookedUp(noPath(p.Text, noMatchSuffixes[jsondoc.Object]))
 	}
 	return jsonQuery{kind: jsondoc.Object, nilIfNoMatch: true}.run(d, p, d.countChildren)
 }
 
-func jsonObjKeys(d *document, p jsondoc.Path, _ [][]byte) Reply {
-	return jsonQuery{kind: jsondoc.Object, nilIfNoMatch: true}.run(d, p, func(n jsondoc.Node) Reply {
-		names := Reply{Kind: Array}
+func jsonObjKeys(d *document, p jsondoc.Path, _ [][]byte) command.Reply {
+	return jsonQuery{kind: jsondoc.Object, nilIfNoMatch: true}.run(d, p, func(n jsondoc.Node) command.Reply {
+		names := command.Reply{Kind: command.Array}
 		for member := range d.Children(n) {
-			d.addElement(&names, Reply{Kind: Bulk, Bytes: d.Unquote(d.Name(member))})
+			d.addElement(&names, command.Reply{Kind: command.Bulk, Bytes: d.Unquote(d.Name(member))})
 		}
 		return names
 	})
@@ -247,49 +250,49 @@ func jsonObjKeys(d *document, p jsondoc.Path, _ [][]byte) Reply {
 // stringLength returns the number of bytes that a string has in UTF-8.
 func (d *document) stringLength(n jsondoc.Node) int64 { return int64(len(d.Unquote(d.Value(n)))) }
 
-func jsonStrLen(d *document, p jsondoc.Path, _ [][]byte) Reply {
-	return jsonQuery{kind: jsondoc.String}.run(d, p, func(n jsondoc.Node) Reply { return IntReply(d.stringLength(n)) })
+func jsonStrLen(d *document, p jsondoc.Path, _ [][]byte) command.Reply {
+	return jsonQuery{kind: jsondoc.String}.run(d, p, func(n jsondoc.Node) command.Reply { return command.IntReply(d.stringLength(n)) })
 }
 
 // jsonStrAppend has its optional path in front of a required argument.
-func jsonStrAppend(r *Record, args [][]byte, e *Env) Reply {
+func jsonStrAppend(r *command.Record, args [][]byte, e *command.Env) command.Reply {
 	switch len(args) {
 	case 1:
 		return jsonHandler(appendToStrings).run(r, legacyRoot, args, e)
 	case 2:
 		return jsonHandler(appendToStrings).run(r, args[0], args[1:], e)
 	}
-	return ErrorReply(ArityError("json.strappend"))
+	return command.ErrorReply(command.ArityError("json.strappend"))
 }
 
-func appendToStrings(d *document, p jsondoc.Path, args [][]byte) Reply {
+func appendToStrings(d *document, p jsondoc.Path, args [][]byte) command.Reply {
 	suffix, err := parseJSONValue(args[0], d.Meter)
 	if err != nil {
 		return jsonError(err)
 	}
 	if jsondoc.KindOf(suffix.text) != jsondoc.String {
-		return ErrorReply("WRONGTYPE wrong type of path value - expected string but found " + jsondoc.KindOf(suffix.text).String())
+		return command.ErrorReply("WRONGTYPE wrong type of path value - expected string but found " + jsondoc.KindOf(suffix.text).String())
 	}
 	added := int64(len(d.Unquote(suffix.text)))
-	return jsonUpdate{"json.strappend", jsondoc.String}.run(d, p, func(n jsondoc.Node) Reply {
+	return jsonUpdate{"json.strappend", jsondoc.String}.run(d, p, func(n jsondoc.Node) command.Reply {
 		d.ExtendString(n, suffix.text)
-		return IntReply(d.stringLength(n) + added)
+		return command.IntReply(d.stringLength(n) + added)
 	})
 }
 
 var jsonTrue, jsonFalse, jsonNull = []byte("true"), []byte("false"), []byte("null")
 
-func jsonToggle(d *document, p jsondoc.Path, _ [][]byte) Reply {
-	return jsonUpdate{"json.toggle", jsondoc.Boolean}.run(d, p, func(n jsondoc.Node) Reply {
+func jsonToggle(d *document, p jsondoc.Path, _ [][]byte) command.Reply {
+	return jsonUpdate{"json.toggle", jsondoc.Boolean}.run(d, p, func(n jsondoc.Node) command.Reply {
 		value, text := true, jsonTrue
 		if d.Text[n.At] == 't' {
 			value, text = false, jsonFalse
 		}
 		d.Replace(n, text)
 		if p.Legacy {
-			return Reply{Kind: Bulk, Bytes: text}
+			return command.Reply{Kind: command.Bulk, Bytes: text}
 		}
-		return IntReply(BoolToInt(value))
+		return command.IntReply(command.BoolToInt(value))
 	})
 }
 
@@ -331,35 +334,35 @@ func (op jsonArithmetic) compute(m *jsondoc.Meter, a, b []byte) ([]byte, error) 
 }
 
 // run replies with the results as JSON text in RESP2, and as an array of numbers in RESP3.
-func (op jsonArithmetic) run(d *document, p jsondoc.Path, args [][]byte) Reply {
+func (op jsonArithmetic) run(d *document, p jsondoc.Path, args [][]byte) command.Reply {
 	operand, err := parseJSONValue(args[0], d.Meter)
 	if err != nil {
 		return jsonError(err)
 	}
 	if jsondoc.KindOf(operand.text) != jsondoc.Number {
-		return ErrorReply("ERR bad input number")
+		return command.ErrorReply("ERR bad input number")
 	}
-	results, last := jsonUpdate{op.event, jsondoc.Number}.collect(d, p, func(n jsondoc.Node) Reply {
+	results, last := jsonUpdate{op.event, jsondoc.Number}.collect(d, p, func(n jsondoc.Node) command.Reply {
 		result, err := op.compute(d.Meter, d.Value(n), operand.text)
 		if err != nil {
 			return jsonError(err)
 		}
 		d.Reserve(cap(result))
 		d.Replace(n, result)
-		return Reply{Kind: Bulk, Bytes: result}
+		return command.Reply{Kind: command.Bulk, Bytes: result}
 	})
-	if last.Kind == Error {
+	if last.Kind == command.Error {
 		return d.finish(op.event, last)
 	}
 	d.Reserve(len(results.Bytes))
-	text, numbers := []byte("["), Reply{Kind: Array}
+	text, numbers := []byte("["), command.Reply{Kind: command.Array}
 	for rest := results.Bytes; len(rest) > 0; {
-		var one Reply
-		one, rest = NextReply(rest)
+		var one command.Reply
+		one, rest = command.NextReply(rest)
 		if len(text) > 1 {
 			text = append(text, ',')
 		}
-		if one.Kind == Nil {
+		if one.Kind == command.Nil {
 			text = append(text, jsonNull...)
 		} else {
 			text = append(text, one.Bytes...)
@@ -368,7 +371,7 @@ func (op jsonArithmetic) run(d *document, p jsondoc.Path, args [][]byte) Reply {
 		d.addElement(&numbers, one)
 	}
 	if !p.Legacy {
-		last = Reply{Kind: Bulk, Bytes: append(text, ']')}
+		last = command.Reply{Kind: command.Bulk, Bytes: append(text, ']')}
 	}
 	return d.finish(op.event, d.either(last, numbers))
 }

@@ -18,4 +18,38 @@
 // That test sends random commands to both the store and a real Redis, and compares the replies. The simulator
 // models nine string commands: GET, GETRANGE, GETDEL, SET, DEL, DELIFEQ, PEXPIRE, APPEND and INCRBY (see
 // internal/test/sim/oracle).
+//
+// Three things outlive a release, so check them for each new command:
+//
+//   - The format level. If the command stores something that an earlier release would misread, or if libraries probe
+//     for it, hide it below its level (spec.ModuleAccess, which internal/frontend/respserver/host.go derives).
+//   - Stored ACL rules. Package acl stores a new name so that release 0.5.0 keeps it (acl/stored_rules.go). Never
+//     add to its list of earlier names.
+//   - Replay. dsctl copy and the import of an append-only file run the commands that a Redis has logged. If the logged
+//     form depends on the source's settings or clock, translate it in internal/datatools/migrate/operation.go. A
+//     standby and the archive copy records, and need nothing.
+//
+// # Adding a data type
+//
+// A type is a package, such as bloom or json, and two rows. Its values are collections of package tree, so paging,
+// replication, the archive and standbys work for it unchanged. Streams are in this package, because the core runs
+// their blocking reads on its private state.
+//
+//  1. Add its kv.Type, with the format level that no release has frozen yet (internal/kv/type.go).
+//  2. Add a group to spec/commands.txt, and name it in spec.Row.OnCollection.
+//  3. In its package, register the handlers and the DataType. Import the package in types/types.go.
+//  4. Add the tools' row: see package dump.
+//  5. Add its forms to internal/test/draw/value.go, for TestConformance in services/dsctl. Test the commands with
+//     internal/test/keyspace.
+//
+// The package needs only this interface, besides the fields of Record, Env and Reply. Handlers follow the rules in
+// collection.go.
+//
+//	to register          RegisterType; RegisterOnKey, RegisterOnKeys, PackArgs
+//	to read              Env.Trees.Open(r.Value), or Record.ReplyValue; Record.LookedUp counts the hit or miss
+//	to write             Record.PutCollection, PutFlat, Delete and AddEvent
+//	for work and memory  Env.ChargeBytes, ReserveReply
+//	to reply             ErrorReply, IntReply, BulkReply, ScoreReply, AggregateReply, Reply.Add
+//	for a long array     ReplyHeaderSize, CompleteHeader
+//	for sparse bytes     ReadPieces, WritePieces, PieceOffset, Env.ReserveForPieces
 package command

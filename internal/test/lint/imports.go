@@ -12,6 +12,7 @@ var layers = [][]string{
 	{"internal/test", "chaos", "e2e"},
 	{"services/dsctl"},
 	{"internal/standalone"},
+	{"internal/search"},
 	{"internal/datatools"}, // above the other services, so that no router or server contains it
 	{"embed", "client", "services", "deploy"},
 	{"internal/router"},

@@ -11,8 +11,8 @@ import (
 var pure = []string{
 	"internal/kv", "internal/command", "internal/coord", "internal/ops/health", "internal/router/raftcore",
 	"internal/server/replica", "internal/frontend/pubsub", "internal/frontend/resp", "internal/frontend/topology",
-	"internal/frontend/readindex", "internal/frontend/receipt", "internal/datatools/search/engine",
-	"internal/datatools/search/control",
+	"internal/frontend/readindex", "internal/frontend/receipt", "internal/search/engine",
+	"internal/search/control",
 }
 
 // impure maps each import that pure packages must avoid to its alternative. An entry also covers

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/datatools/search/control"
+	"github.com/distributedstorage/ds/internal/search/control"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/transport/indexerlink"
 	"github.com/distributedstorage/ds/internal/transport/respcodec"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
-	"github.com/distributedstorage/ds/internal/datatools/search/control"
-	"github.com/distributedstorage/ds/internal/datatools/search/engine"
+	"github.com/distributedstorage/ds/internal/search/control"
+	"github.com/distributedstorage/ds/internal/search/engine"
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 

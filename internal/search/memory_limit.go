@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/distributedstorage/ds/internal/datatools/search/control"
-	"github.com/distributedstorage/ds/internal/datatools/search/engine"
+	"github.com/distributedstorage/ds/internal/search/control"
+	"github.com/distributedstorage/ds/internal/search/engine"
 	"github.com/distributedstorage/ds/internal/sys/size"
 )
 

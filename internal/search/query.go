@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/datatools/search/engine"
+	"github.com/distributedstorage/ds/internal/search/engine"
 	"github.com/distributedstorage/ds/internal/transport/indexerlink"
 )
 

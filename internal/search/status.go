@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
-	"github.com/distributedstorage/ds/internal/datatools/search/control"
+	"github.com/distributedstorage/ds/internal/search/control"
 	"github.com/distributedstorage/ds/internal/transport/indexerlink"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/distributedstorage/ds/internal/datatools/search/control"
+	"github.com/distributedstorage/ds/internal/search/control"
 	"github.com/distributedstorage/ds/internal/transport/indexerlink"
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )

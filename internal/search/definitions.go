@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/datatools/search/engine"
+	"github.com/distributedstorage/ds/internal/search/engine"
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
 

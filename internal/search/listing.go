@@ -4,7 +4,7 @@ import (
 	"context"
 	"io"
 
-	"github.com/distributedstorage/ds/internal/datatools/search/engine"
+	"github.com/distributedstorage/ds/internal/search/engine"
 )
 
 // listing returns the keys that may be documents of an index. It fetches each page while the caller uses the one

@@ -8,8 +8,8 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
-	"github.com/distributedstorage/ds/internal/datatools/search/control"
-	"github.com/distributedstorage/ds/internal/datatools/search/engine"
+	"github.com/distributedstorage/ds/internal/search/control"
+	"github.com/distributedstorage/ds/internal/search/engine"
 )
 
 // While no request waits, the pause between two cuts halves after a batch of more than largeBatch changes, and

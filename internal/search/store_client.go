@@ -10,10 +10,10 @@ import (
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
-	"github.com/distributedstorage/ds/internal/datatools/search/control"
 	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/kv/tree"
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/search/control"
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
 

@@ -1,6 +1,6 @@
 package engine
 
-// go test ./internal/datatools/search/engine -run '^$' -bench . -documents 1000000
+// go test ./internal/search/engine -run '^$' -bench . -documents 1000000
 
 import (
 	"flag"

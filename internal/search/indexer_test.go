@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/datatools/search/engine"
 	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/search/engine"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/transport/indexerlink"
 	"github.com/distributedstorage/ds/internal/transport/respcodec"

@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/datatools/search/engine"
+	"github.com/distributedstorage/ds/internal/search/engine"
 )
 
 // comparison is the state of the comparison of an index with a listing.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/datatools/search/control"
-	"github.com/distributedstorage/ds/internal/datatools/search/engine"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/search/control"
+	"github.com/distributedstorage/ds/internal/search/engine"
 )
 
 const (

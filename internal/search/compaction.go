@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/distributedstorage/ds/internal/datatools/search/control"
+	"github.com/distributedstorage/ds/internal/search/control"
 )
 
 // An index is compacted only if it has 1/minCompactedShare of the rows' memory. So few workers look at the others.

@@ -6,7 +6,7 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 
-	"github.com/distributedstorage/ds/internal/datatools/search/control"
+	"github.com/distributedstorage/ds/internal/search/control"
 	"github.com/distributedstorage/ds/internal/sys/idlegc"
 )
 

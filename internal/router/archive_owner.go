@@ -1,7 +1,6 @@
 package router
 
 import (
-	"context"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/frontend/respserver"
@@ -29,23 +28,4 @@ func (p *frontend) checkOwner(port *respserver.Server) {
 func (r *Router) AwaitsArchiver() bool {
 	port := r.front.port.Load()
 	return port != nil && port.AwaitsArchiver()
-}
-
-// awaitRestart waits before a failed archiver is started again, and returns false if the context has ended. An
-// archiver that has refused another store's archive starts early once this store follows that, or has taken it over.
-// A take-over clears the failure.
-func awaitRestart(ctx context.Context, port *respserver.Server, pause time.Duration, roleChanged <-chan struct{}) bool {
-	for range pause / minArchiverPause {
-		select {
-		case <-time.After(minArchiverPause):
-		case <-roleChanged:
-			return true
-		case <-ctx.Done():
-			return false
-		}
-		if status := port.CheckArchive(); status != nil && !status.Failed {
-			break
-		}
-	}
-	return true
 }

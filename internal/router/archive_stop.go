@@ -9,6 +9,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/frontend/respserver"
 	"github.com/distributedstorage/ds/internal/ops/health"
+	"github.com/distributedstorage/ds/internal/router/children"
 )
 
 // A stop that leaves no router to serve completes the archive, in this order:
@@ -36,12 +37,12 @@ var errCompletingArchive = errors.New("the store is stopping, and completes its 
 // WritesArchive reports whether the store's writes go to an archive.
 func (r *Router) WritesArchive() bool {
 	port := r.front.port.Load()
-	return port != nil && r.archiver.isWritten(port.CheckArchive())
+	return port != nil && r.isArchiveWritten(port.CheckArchive())
 }
 
-// isWritten reports whether the store writes an archive. A demoted store does until it has released it.
-func (a *archiver) isWritten(s *health.ArchiveStatus) bool {
-	return s != nil && !s.Following && !s.Released && !a.role.getState().Role.Follows()
+// isArchiveWritten reports whether the store writes an archive. A demoted store does until it has released it.
+func (r *Router) isArchiveWritten(s *health.ArchiveStatus) bool {
+	return s != nil && !s.Following && !s.Released && !r.front.role.getState().Role.Follows()
 }
 
 // CompleteArchive closes the clients for good, and waits until the archive has their writes. If that takes too
@@ -59,11 +60,11 @@ func (r *Router) CompleteArchive(began time.Time) {
 func (r *Router) stopArchiver(began time.Time) {
 	if r.cfg.Leadership == nil {
 		r.CompleteArchive(began)
-		r.archiver.stop(shortArchiveTimeout)
+		r.archiver.Stop(shortArchiveTimeout)
 		return
 	}
-	r.archiveOnce.Do(func() {})       // only waits for a CompleteArchive in progress
-	r.archiver.stop(childStopTimeout) // a handover does not wait, because the next leader catches up
+	r.archiveOnce.Do(func() {})           // only waits for a CompleteArchive in progress
+	r.archiver.Stop(children.StopTimeout) // a handover does not wait, because the next leader catches up
 }
 
 func (r *Router) completeArchive(port *respserver.Server, deadline time.Time) {
@@ -79,8 +80,8 @@ func (r *Router) completeArchive(port *respserver.Server, deadline time.Time) {
 	}
 
 	closedAt := r.clock.wallMillis(time.Now())
-	r.pollUntil(deadline, func() bool { return r.archiver.mayStop(port, closedAt) })
-	r.archiver.stop(time.Until(deadline))
+	r.pollUntil(deadline, func() bool { return r.mayStopArchiver(port, r.archiver.State(), closedAt) })
+	r.archiver.Stop(time.Until(deadline))
 	r.logArchiveEnd(port.CheckArchive(), closedAt)
 }
 
@@ -102,25 +103,25 @@ func (r *Router) pollUntil(deadline time.Time, condition func() bool) {
 	}
 }
 
-// mayStop reports whether waiting for the archiver is over, given the time from which no client could write.
+// mayStopArchiver reports whether waiting for the archiver is over, given the time from which no client could write.
 // The router's own process adds the last restore point when it is stopped, provided that it has caught up. A
 // separate archiver can only be waited for, and can't reconnect.
-func (a *archiver) mayStop(port *respserver.Server, closedAt int64) bool {
-	status, runsSince := port.CheckArchive(), a.runsSince.Load()
+func (r *Router) mayStopArchiver(port *respserver.Server, a children.ArchiverState, closedAt int64) bool {
+	status := port.CheckArchive()
 	switch {
-	case !a.isWritten(status), status.Newest > closedAt:
+	case !r.isArchiveWritten(status), status.Newest > closedAt:
 		return true
-	case a.cancel == nil:
+	case !a.Started:
 		return !port.HasFeedReader()
 	case status.ReadOnly: // a demotion may have released the archive, which the archiver has yet to report
 		return false
 	}
-	return runsSince != 0 && status.Newest > runsSince
+	return a.RunsSince != 0 && status.Newest > a.RunsSince
 }
 
 // logArchiveEnd logs whether the archive has all writes, of which the last came before closedAt.
 func (r *Router) logArchiveEnd(s *health.ArchiveStatus, closedAt int64) {
-	if !r.archiver.isWritten(s) {
+	if !r.isArchiveWritten(s) {
 		return
 	}
 	const remedy = ": start the store again to add them"

@@ -17,6 +17,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/status"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/ops/health"
+	"github.com/distributedstorage/ds/internal/router/children"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
@@ -40,7 +41,6 @@ func reportArchive(t *testing.T, r *Router, a health.Archive) {
 func TestStopWaitsUntilTheArchiverHasCaughtUp(t *testing.T) {
 	const started, closed = 1000, 2000
 	r, become := startSite(t, testConfig(vfs.NewMem()))
-	a := &archiver{role: &r.front.role, cancel: func() {}}
 	for _, c := range []struct {
 		name            string
 		role            status.Role
@@ -58,9 +58,9 @@ func TestStopWaitsUntilTheArchiverHasCaughtUp(t *testing.T) {
 		{"a standby", status.Applying, started, health.Archive{Newest: 1}, false, true},
 	} {
 		become(c.role)
-		a.runsSince.Store(c.runsSince)
+		a := children.ArchiverState{Started: true, RunsSince: c.runsSince}
 		reportArchive(t, r, c.report)
-		writes, mayStop := r.WritesArchive(), a.mayStop(r.front.port.Load(), closed)
+		writes, mayStop := r.WritesArchive(), r.mayStopArchiver(r.front.port.Load(), a, closed)
 		if writes != c.writes || mayStop != c.mayStop {
 			t.Errorf("%s: the store writes the archive: %v; the wait is over: %v", c.name, writes, mayStop)
 		}
@@ -81,7 +81,7 @@ func TestArchiveIsCompletedAfterTheClientsAreClosed(t *testing.T) {
 		r, _ := startSite(t, cfg)
 		endProcess := func() { require.NoError(t, os.WriteFile(filepath.Join(dir, "ended"), nil, 0o600)) }
 		t.Cleanup(endProcess)
-		require.Eventually(t, "the archiver's start", func() bool { return r.archiver.runsSince.Load() != 0 })
+		require.Eventually(t, "the archiver's start", func() bool { return r.archiver.State().RunsSince != 0 })
 		reportArchive(t, r, health.Archive{Newest: now.Add(1)})
 		client := require.Dial(t, r.ClientsAddr())
 		require.NoError(t, client.SetDeadline(time.Now().Add(require.WaitLimit)))

@@ -18,6 +18,14 @@ import (
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
+// installDsctl makes a shell script the router's dsctl.
+func installDsctl(t *testing.T, script string) {
+	require.SkipInQuickRun(t, "starts a shell")
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "dsctl"), []byte("#!/bin/sh\n"+script+"\n"), 0o700))
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+}
+
 func TestArchiveAlarmSurvivesARestart(t *testing.T) {
 	var ahead atomic.Int64
 	cfg, began := testConfig(vfs.NewMem()), time.Now()

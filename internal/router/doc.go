@@ -9,10 +9,7 @@
 // Router starts, steps and stops the core, and reports its health. Parts with their own state do the rest,
 // chiefly serverPort (links), frontend (ports for clients), clientTable (replies) and journalRecovery.
 //
-// The leader runs dsctl as a child process for the archive and for dumps (dumps.go). So one setting turns
-// the archive on in every deployment, and the router has neither an S3 client nor a second implementation of
-// the backup. The child passes socket pairs over its standard input, and so needs no credentials. The router
-// raises the archive's alarm, because a dead archiver reports nothing.
+// Package children runs dsctl for the archive, dumps and search.
 //
 // The stop that leaves no quorum completes the archive (archive_stop.go, internal/router/failover/last_stop.go).
 // Rejected: doing so at every handover, which would make clients wait for the bucket.
@@ -21,7 +18,7 @@
 // (archive_owner.go). A failover holds none. Rejected: refusing writes until the bucket responds, which would make
 // every restart depend on it.
 //
-// Every router runs an indexer as a child, but only while there are indexes (indexer.go), so a new leader has the
+// Every router runs an indexer as a child, but only while there are indexes, so a new leader has the
 // rows in memory. The leader reads the definitions when its core has written them, and tells the followers. The
 // indexer too reaches the store through inherited sockets, and needs no password or certificate.
 package router

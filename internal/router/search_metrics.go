@@ -4,6 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/distributedstorage/ds/internal/ops/health"
+	"github.com/distributedstorage/ds/internal/router/children"
 )
 
 var (
@@ -42,7 +43,7 @@ func (c searchCollector) Collect(to chan<- prometheus.Metric) {
 	emitSearch(to, c.cfg.Indexer.State(), c.cfg.SearchMemory)
 }
 
-func emitSearch(to chan<- prometheus.Metric, state IndexerState, limit int64) {
+func emitSearch(to chan<- prometheus.Metric, state children.IndexerState, limit int64) {
 	s := evaluateIndexer(state, limit)
 	if s == nil {
 		s = new(health.Search)

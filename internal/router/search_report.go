@@ -2,6 +2,7 @@ package router
 
 import (
 	"github.com/distributedstorage/ds/internal/ops/health"
+	"github.com/distributedstorage/ds/internal/router/children"
 	"github.com/distributedstorage/ds/internal/transport/indexerlink"
 )
 
@@ -11,13 +12,13 @@ func (c *Config) CheckSearch() *health.Search {
 }
 
 // evaluateIndexer omits the keys and the causes of indexing failures, because the ops port is unauthenticated.
-func evaluateIndexer(state IndexerState, limit int64) *health.Search {
-	if state.Phase == IndexerNotNeeded {
+func evaluateIndexer(state children.IndexerState, limit int64) *health.Search {
+	if state.Phase == children.IndexerNotNeeded {
 		return nil
 	}
 	report := &state.Report
 	f := health.SearchFacts{
-		Down: state.Phase == IndexerFailed, Cause: state.Cause, Restarts: state.Restarts, RecentFailures: state.RecentFailures,
+		Down: state.Phase == children.IndexerFailed, Cause: state.Cause, Restarts: state.Restarts, RecentFailures: state.RecentFailures,
 		StoreError: report.StoreError, Memory: report.Memory, Limit: limit, Room: report.Room, Known: report.Known,
 	}
 	for i := range report.Indexes {

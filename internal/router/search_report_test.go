@@ -9,12 +9,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/distributedstorage/ds/internal/ops/health"
+	"github.com/distributedstorage/ds/internal/router/children"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/transport/indexerlink"
 )
 
 // gatherSearch returns the series of an indexer's metrics, one on a line.
-func gatherSearch(t *testing.T, state IndexerState) (text string) {
+func gatherSearch(t *testing.T, state children.IndexerState) (text string) {
 	registry := prometheus.NewPedanticRegistry()
 	registry.MustRegister(prometheus.CollectorFunc(func(to chan<- prometheus.Metric) { emitSearch(to, state, 64) }))
 	families, err := registry.Gather()
@@ -32,7 +33,7 @@ func gatherSearch(t *testing.T, state IndexerState) (text string) {
 }
 
 func TestIndexerStateIsExported(t *testing.T) {
-	state := IndexerState{Phase: IndexerRunning, Restarts: 1, Report: indexerlink.Status{Known: true, Memory: 50, Indexes: []indexerlink.IndexStatus{
+	state := children.IndexerState{Phase: children.IndexerRunning, Restarts: 1, Report: indexerlink.Status{Known: true, Memory: 50, Indexes: []indexerlink.IndexStatus{
 		{Name: "a", State: indexerlink.Ready, Documents: 7, Bytes: 20, Failures: 2, LastKey: "secret", LastCause: "secret"},
 		{Name: "b\xff", State: indexerlink.Building, Progress: 1},
 		{Name: "twin", State: indexerlink.OverLimit},
@@ -54,7 +55,7 @@ func TestIndexerStateIsExported(t *testing.T) {
 	require.Equal(t, len(report.Problems), 3) // each state has the same name in both packages
 	require.Equal(t, strings.Contains(string(text)+series, "secret"), false)
 
-	for phase, want := range map[IndexerPhase]string{IndexerNotNeeded: "0", IndexerStarting: "2", IndexerFailed: "3"} {
-		require.Equal(t, strings.Contains(gatherSearch(t, IndexerState{Phase: phase}), "ds_search_state "+want+"\n"), true)
+	for phase, want := range map[children.IndexerPhase]string{children.IndexerNotNeeded: "0", children.IndexerStarting: "2", children.IndexerFailed: "3"} {
+		require.Equal(t, strings.Contains(gatherSearch(t, children.IndexerState{Phase: phase}), "ds_search_state "+want+"\n"), true)
 	}
 }

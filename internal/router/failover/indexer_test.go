@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/distributedstorage/ds/internal/command"
-	"github.com/distributedstorage/ds/internal/router"
+	"github.com/distributedstorage/ds/internal/router/children"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
@@ -28,7 +28,7 @@ func (s *store) dialAsIndexer(n int) net.Conn {
 // replaceIndexers gives each router the Indexer of a new process.
 func (s *store) replaceIndexers() {
 	for n := range s.cfg {
-		x := router.NewIndexer(s.dir, 0, zap.NewNop())
+		x := children.NewIndexer(children.Env{Data: s.dir, Log: zap.NewNop()})
 		s.cfg[n].Router.Indexer = x
 		s.t.Cleanup(x.Stop)
 	}
@@ -36,7 +36,7 @@ func (s *store) replaceIndexers() {
 
 func (s *store) countNeededIndexers() (count int) {
 	for n := range s.cfg {
-		if s.cfg[n].Router.Indexer.State().Phase != router.IndexerNotNeeded {
+		if s.cfg[n].Router.Indexer.State().Phase != children.IndexerNotNeeded {
 			count++
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/distributedstorage/ds/internal/frontend/respserver"
-	"github.com/distributedstorage/ds/internal/router"
+	"github.com/distributedstorage/ds/internal/router/children"
 )
 
 // snapshot describes the store just before a dump begins. The dump may lack all that happens later.
@@ -104,7 +104,7 @@ func (k *Keeper) setSaving(saving bool) {
 	defer k.mu.Unlock()
 	k.mu.saving = saving
 	if saving {
-		k.mu.interrupt(router.ErrGaveWay)
+		k.mu.interrupt(children.ErrGaveWay)
 	}
 }
 
@@ -149,5 +149,5 @@ func (k *Keeper) hasLostKeys() bool {
 // hasRoomFor is true too for a file system that does not report its size.
 func (k *Keeper) hasRoomFor(bytes int64) bool {
 	usage, err := k.fs.GetDiskUsage(k.data)
-	return err != nil || int64(usage.AvailBytes)-bytes >= router.CountReservedBytes(usage)
+	return err != nil || int64(usage.AvailBytes)-bytes >= children.CountReservedBytes(usage)
 }

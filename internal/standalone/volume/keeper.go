@@ -13,7 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/respserver"
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/ops/health"
-	"github.com/distributedstorage/ds/internal/router"
+	"github.com/distributedstorage/ds/internal/router/children"
 	"github.com/distributedstorage/ds/internal/sys/cadence"
 )
 
@@ -78,7 +78,7 @@ func (k *Keeper) Begin(port *respserver.Server) {
 	var ticking sync.WaitGroup
 	ticking.Go(func() { k.runTicks(ctx) })
 	k.stopTicks = func() {
-		cancel(router.ErrGaveWay)
+		cancel(children.ErrGaveWay)
 		ticking.Wait()
 	}
 }
@@ -167,14 +167,14 @@ func (k *Keeper) followSaveRules(ctx context.Context) {
 	err := k.replaceDump(ctx, false)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if err != nil && !errors.Is(err, router.ErrGaveWay) {
+	if err != nil && !errors.Is(err, children.ErrGaveWay) {
 		k.mu.automatic.Failures++
 	}
 	switch {
 	case err == nil:
 		k.mu.automatic.Count++
 		k.mu.automatic.Time = began.Unix() - 1 // a BGSAVE in the same second must still change LASTSAVE
-	case errors.Is(err, router.ErrGaveWay):
+	case errors.Is(err, children.ErrGaveWay):
 		err = k.mu.failure
 	case k.mu.failure == nil || k.mu.failure.Error() != err.Error():
 		k.log.Error("the dump of a save rule has failed; the previous one stays", zap.String("file", k.dump), zap.Error(err))
@@ -243,9 +243,9 @@ func (k *Keeper) AddProblems(rep *health.Report) {
 	}
 	cause := "After a slow dump, the next one waits for up to 15 minutes."
 	switch {
-	case errors.Is(k.mu.failure, router.ErrNoRoom):
+	case errors.Is(k.mu.failure, children.ErrNoRoom):
 		cause = "The disk has too little free space for a dump."
-	case errors.Is(k.mu.failure, router.ErrNoMemory):
+	case errors.Is(k.mu.failure, children.ErrNoMemory):
 		cause = "The container has too little free memory for a dump."
 	case k.mu.failure != nil:
 		cause = "The last attempt has failed: see the log."

@@ -14,7 +14,7 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/ops/health"
 	"github.com/distributedstorage/ds/internal/ops/redisconf"
-	"github.com/distributedstorage/ds/internal/router"
+	"github.com/distributedstorage/ds/internal/router/children"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -68,7 +68,7 @@ func TestFailedDumpIsReportedUntilOneSucceeds(t *testing.T) {
 			failed   bool
 			failures int64
 		}{
-			{router.ErrGaveWay, false, 0}, {router.ErrNoRoom, true, 1}, {router.ErrGaveWay, true, 1}, {nil, false, 1},
+			{children.ErrGaveWay, false, 0}, {children.ErrNoRoom, true, 1}, {children.ErrGaveWay, true, 1}, {nil, false, 1},
 		} {
 			m.duringNextDump(func(context.Context) error { return c.outcome })
 			<-time.After(retryPause)

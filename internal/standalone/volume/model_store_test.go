@@ -16,7 +16,7 @@ import (
 	"github.com/distributedstorage/ds/internal/frontend/respserver"
 	"github.com/distributedstorage/ds/internal/kv/rdb"
 	"github.com/distributedstorage/ds/internal/ops/config"
-	"github.com/distributedstorage/ds/internal/router"
+	"github.com/distributedstorage/ds/internal/router/children"
 )
 
 // This file simulates the store's process.
@@ -210,7 +210,7 @@ func (m *model) openNodes(exist bool) {
 
 func (m *model) writeAutomaticDump(_ context.Context, file string, final bool) (keys int64, err error) {
 	if !final && m.draw(8, "the dump gives way") {
-		return 0, router.ErrGaveWay
+		return 0, children.ErrGaveWay
 	}
 	keys = int64(min(m.value, 1))
 	return keys, m.writeDump(file)
@@ -225,7 +225,7 @@ func (m *model) writeDump(file string) error {
 	}
 	if m.draw(12, "the dump fails") {
 		m.failedDumps++
-		return router.ErrNoRoom
+		return children.ErrNoRoom
 	}
 	m.disk.writeDurably(file, contents)
 	m.step()

@@ -14,7 +14,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/frontend/resp"
-	"github.com/distributedstorage/ds/internal/router"
+	"github.com/distributedstorage/ds/internal/router/children"
 )
 
 // copyPeriod is how long after a rewrite a backup job is expected to copy it.
@@ -60,7 +60,7 @@ func (k *Keeper) serveRewrites(ctx context.Context) {
 	began := time.Now()
 	err := k.rewriteLog(ctx)
 	switch {
-	case errors.Is(err, router.ErrGaveWay):
+	case errors.Is(err, children.ErrGaveWay):
 		return
 	case err != nil:
 		k.log.Error("the rewrite of the append-only file has failed", zap.String("file", k.logFile), zap.Error(err))
@@ -147,7 +147,7 @@ func (k *Keeper) releaseRewriteIfShort() {
 		return
 	}
 	k.mu.Lock()
-	dumpLacksRoom := errors.Is(k.mu.failure, router.ErrNoRoom)
+	dumpLacksRoom := errors.Is(k.mu.failure, children.ErrNoRoom)
 	k.mu.Unlock()
 	clientsLackRoom := !k.hasRoomFor(k.env.countBytes() / 2) // a rewrite ends only with more: see router.guardClients
 	if clientsLackRoom || dumpLacksRoom && !k.isRewriteRecent() {

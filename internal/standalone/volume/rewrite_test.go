@@ -8,7 +8,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/ops/redisconf"
-	"github.com/distributedstorage/ds/internal/router"
+	"github.com/distributedstorage/ds/internal/router/children"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -76,7 +76,7 @@ func TestOldRewriteLeavesItsSpaceToTheDump(t *testing.T) {
 		m.keeper.RequestRewrite()
 		expectRewrite(t, m, true, false)
 		m.settings.SaveRules = redisconf.SaveRules{{Seconds: 1, Changes: 1}}
-		m.keeper.env.writeDump = func(context.Context, string, bool) (int64, error) { return 0, router.ErrNoRoom }
+		m.keeper.env.writeDump = func(context.Context, string, bool) (int64, error) { return 0, children.ErrNoRoom }
 		expectRewrite(t, m, true, false)
 		expectRewrite(t, m, true, false)
 		<-time.After(2 * time.Hour)

@@ -1,4 +1,4 @@
-package router
+package children
 
 import (
 	"context"
@@ -8,10 +8,10 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 
-	"go.uber.org/zap"
-
+	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/sys/orphans"
 	"github.com/distributedstorage/ds/internal/transport/endpoint"
 )
@@ -29,8 +29,9 @@ type indexerProcess struct {
 type indexerLauncher func(serve func(net.Conn)) (*indexerProcess, error)
 
 // launchDsctlIndexer returns the launcher of "dsctl indexer".
-func launchDsctlIndexer(rowsFile string, memory int64, log *zap.Logger) indexerLauncher {
-	args := []string{"indexer", "--memory=" + strconv.FormatInt(memory, 10), "--file=" + rowsFile}
+func launchDsctlIndexer(env Env) indexerLauncher {
+	rowsFile := filepath.Join(env.Data, config.SearchRowsFile)
+	args := []string{"indexer", "--memory=" + strconv.FormatInt(env.SearchMemory, 10), "--file=" + rowsFile}
 	return func(serve func(net.Conn)) (*indexerProcess, error) {
 		ctx, stop := context.WithCancel(context.Background())
 		cmd, release, err := childCommand(ctx, serve, args...)
@@ -49,7 +50,7 @@ func launchDsctlIndexer(rowsFile string, memory int64, log *zap.Logger) indexerL
 		go func() {
 			defer close(p.exited)
 			defer release()
-			p.exitErr = explainExit(awaitChild(cmd, output, log, "indexer"))
+			p.exitErr = explainExit(awaitChild(cmd, output, env.Log, "indexer"))
 		}()
 		return p, nil
 	}

@@ -1,4 +1,4 @@
-package router
+package children
 
 import (
 	"context"
@@ -124,7 +124,7 @@ func (r *indexerRig) runFake(fake *fakeIndexer, link *indexerlink.Child, exited 
 	}
 }
 
-// setIndexes changes the store, and tells the Indexer as definitionWatch does.
+// setIndexes changes the store, and tells the Indexer as the router does.
 func (r *indexerRig) setIndexes(exist bool) {
 	r.hasIndexes.Store(exist)
 	r.RecordIndexes(exist)

@@ -1,4 +1,4 @@
-package router
+package children
 
 import (
 	"cmp"

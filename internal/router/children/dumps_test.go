@@ -1,4 +1,4 @@
-package router
+package children
 
 import (
 	"context"
@@ -25,19 +25,18 @@ func installDsctl(t *testing.T, script string) {
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 }
 
-func newTestDumper(t *testing.T) (d *dumper, dir string) {
-	cfg := testConfig(nil)
-	cfg.BackupDir = t.TempDir()
-	return newDumper(&base{cfg: cfg, log: zap.NewNop()}), cfg.BackupDir
+func newTestDumper(t *testing.T) (d *Dumper, dir string) {
+	dir = t.TempDir()
+	return NewDumper(Env{BackupDir: dir, DumpName: "dump.rdb", Log: zap.NewNop()}), dir
 }
 
 func closeConn(conn net.Conn) { conn.Close() }
 
-func startKeptDump(ctx context.Context, d *dumper, final bool) <-chan error {
-	request := respserver.KeptDumpRequest{Path: filepath.Join(d.cfg.BackupDir, "dump"), Final: final, Serve: closeConn}
+func startKeptDump(ctx context.Context, d *Dumper, final bool) <-chan error {
+	request := respserver.KeptDumpRequest{Path: filepath.Join(d.env.BackupDir, "dump"), Final: final, Serve: closeConn}
 	result := make(chan error, 1)
 	go func() {
-		_, err := d.writeKeptDump(ctx, request)
+		_, err := d.WriteKeptDump(ctx, request)
 		result <- err
 	}()
 	return result
@@ -56,9 +55,9 @@ func TestFailureOfDsctlFailsEachKindOfDump(t *testing.T) {
 	d, dir := newTestDumper(t)
 	ctx, cancel := context.WithTimeout(t.Context(), require.WaitLimit)
 	defer cancel()
-	_, err := d.saveDump(ctx, dir, closeConn)
+	_, err := d.SaveDump(ctx, dir, closeConn)
 	requireExitError(t, err)
-	requireExitError(t, d.sendDump(ctx, closeConn, io.Discard, true))
+	requireExitError(t, d.SendDump(ctx, closeConn, io.Discard, true))
 	requireExitError(t, <-startKeptDump(ctx, d, true))
 	require.Equal(t, len(d.turn), 0)
 }
@@ -94,7 +93,7 @@ func TestOnlyAnAutomaticDumpGivesWay(t *testing.T) {
 
 func TestDumpWaitsForItsTurnAndAsksForIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, taken := newDumper(nil), make(chan error, 1)
+		d, taken := NewDumper(Env{}), make(chan error, 1)
 		require.NoError(t, d.takeTurn(t.Context()))
 		go func() { taken <- d.takeTurn(t.Context()) }()
 		<-d.wanted

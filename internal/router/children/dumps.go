@@ -1,4 +1,4 @@
-package router
+package children
 
 import (
 	"bytes"
@@ -23,15 +23,16 @@ import (
 // ErrGaveWay ends an automatic dump. It is no failure.
 var ErrGaveWay = errors.New("another dump or a stop has interrupted the dump")
 
-// dumper runs dsctl for the dumps of SAVE, of SYNC and of the save rules. It runs one process at a time, which
+// Dumper runs dsctl for the dumps of SAVE, of SYNC and of the save rules. It runs one process at a time, which
 // bounds their memory and disk space.
-type dumper struct {
-	*base
+type Dumper struct {
+	env    Env
 	turn   chan struct{} // full while a process runs
 	wanted chan struct{} // tells the holder of the turn that another dump waits
 }
 
-func newDumper(b *base) *dumper { return &dumper{b, make(chan struct{}, 1), make(chan struct{})} }
+// NewDumper returns a Dumper without a process.
+func NewDumper(env Env) *Dumper { return &Dumper{env, make(chan struct{}, 1), make(chan struct{})} }
 
 // dumpJob is one run of dsctl.
 type dumpJob struct {
@@ -42,12 +43,12 @@ type dumpJob struct {
 	giveWay func() // is called when another dump waits, and when the job ends
 }
 
-// saveDump implements respserver.Config.Save. dsctl replaces the file atomically, and sets backup-time.
-func (d *dumper) saveDump(ctx context.Context, dir string, serve func(net.Conn)) (keys int64, err error) {
-	log := d.log.With(zap.String("file", filepath.Join(d.cfg.BackupDir, d.cfg.DumpName)))
+// SaveDump implements respserver.Config.Save. dsctl replaces the file atomically, and sets backup-time.
+func (d *Dumper) SaveDump(ctx context.Context, dir string, serve func(net.Conn)) (keys int64, err error) {
+	log := d.env.Log.With(zap.String("file", filepath.Join(d.env.BackupDir, d.env.DumpName)))
 	log.Info("writing a dump")
 	var summary bytes.Buffer
-	args := []string{"backup", "--force", "--json", d.cfg.DumpName}
+	args := []string{"backup", "--force", "--json", d.env.DumpName}
 	notes, err := d.runJob(ctx, dumpJob{args, serve, guardLastBytes(dir), &summary, func() {}})
 	if err == nil {
 		keys, err = parseKeys(summary.Bytes())
@@ -57,23 +58,23 @@ func (d *dumper) saveDump(ctx context.Context, dir string, serve func(net.Conn))
 	return keys, err
 }
 
-// sendDump implements respserver.Config.Sync. Without a backup directory, the temporary files are on the journal's
+// SendDump implements respserver.Config.Sync. Without a backup directory, the temporary files are on the journal's
 // disk, of which dsctl leaves a tenth free.
-func (d *dumper) sendDump(ctx context.Context, serve func(net.Conn), to io.Writer, endMark bool) error {
-	dir, dirArg := d.cfg.BackupDir, "."
+func (d *Dumper) SendDump(ctx context.Context, serve func(net.Conn), to io.Writer, endMark bool) error {
+	dir, dirArg := d.env.BackupDir, "."
 	if dir == "" {
-		dir, dirArg = d.cfg.Data, ""
+		dir, dirArg = d.env.Data, ""
 	}
 	reply := startSpillWriter(to, dir)
 	args := []string{"sync-reply", fmt.Sprint("--end-mark=", endMark), dirArg}
 	notes, err := d.runJob(ctx, dumpJob{args, serve, guardLastBytes(dir), reply, reply.startSpilling})
 	err = reply.finish(err)
-	logDump(d.log.With(zap.String("command", "SYNC")), notes, err)
+	logDump(d.env.Log.With(zap.String("command", "SYNC")), notes, err)
 	return err
 }
 
-// writeKeptDump implements respserver.Config.WriteKeptDump.
-func (d *dumper) writeKeptDump(ctx context.Context, r respserver.KeptDumpRequest) (keys int64, err error) {
+// WriteKeptDump implements respserver.Config.WriteKeptDump.
+func (d *Dumper) WriteKeptDump(ctx context.Context, r respserver.KeptDumpRequest) (keys int64, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var summary bytes.Buffer
@@ -114,7 +115,7 @@ func shortenOutput(output string) string {
 }
 
 // runJob waits for the turn, and runs dsctl. It returns the process's standard error.
-func (d *dumper) runJob(ctx context.Context, job dumpJob) (notes string, err error) {
+func (d *Dumper) runJob(ctx context.Context, job dumpJob) (notes string, err error) {
 	if err := os.MkdirAll(job.guard.dir, 0o700); err != nil {
 		return "", err
 	}
@@ -139,7 +140,7 @@ func (d *dumper) runJob(ctx context.Context, job dumpJob) (notes string, err err
 	return stderr.String(), nil
 }
 
-func (d *dumper) takeTurn(ctx context.Context) error {
+func (d *Dumper) takeTurn(ctx context.Context) error {
 	for {
 		select {
 		case d.turn <- struct{}{}:
@@ -152,7 +153,7 @@ func (d *dumper) takeTurn(ctx context.Context) error {
 }
 
 // watchJob applies the job's guard, and lets the job give way, until ctx ends.
-func (d *dumper) watchJob(ctx context.Context, job dumpJob, cancel context.CancelCauseFunc) {
+func (d *Dumper) watchJob(ctx context.Context, job dumpJob, cancel context.CancelCauseFunc) {
 	defer job.giveWay()
 	ticker := time.NewTicker(guardInterval)
 	defer ticker.Stop()

@@ -1,4 +1,4 @@
-package router
+package children
 
 import (
 	"context"
@@ -19,7 +19,7 @@ func TestOnlyAnAutomaticDumpIsEstimated(t *testing.T) {
 func TestGuardEndsARunningDump(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	job := dumpJob{guard: dumpGuard{dir: t.TempDir(), diskBytes: math.MaxInt64}, giveWay: func() {}}
-	newDumper(nil).watchJob(ctx, job, cancel)
+	NewDumper(Env{}).watchJob(ctx, job, cancel)
 	require.Equal(t, context.Cause(ctx), ErrNoRoom)
 }
 

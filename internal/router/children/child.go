@@ -1,4 +1,4 @@
-package router
+package children
 
 import (
 	"bufio"
@@ -25,8 +25,8 @@ import (
 )
 
 const (
-	// childStopTimeout is how long an interrupted dsctl has to clean up. It may delay a leadership transfer.
-	childStopTimeout = 250 * time.Millisecond
+	// StopTimeout is how long an interrupted dsctl has to clean up. It may delay a leadership transfer.
+	StopTimeout = 250 * time.Millisecond
 	// maxChildOutput limits the characters of dsctl's output in a line of the log.
 	maxChildOutput = 4096
 	// Below a memory limit of smallHeapBytes, a child saves memory rather than time: it shares the container.
@@ -58,7 +58,7 @@ func childCommand(ctx context.Context, serve func(net.Conn), args ...string) (cm
 		cmd.Env = append(cmd.Env, "GOGC=25", "GOMAXPROCS=1")
 	}
 	hostfs.DisableCodeReadahead() // the child takes its memory from the page cache
-	cmd.Stdin, cmd.Cancel, cmd.WaitDelay = stdin, listener.Close, childStopTimeout
+	cmd.Stdin, cmd.Cancel, cmd.WaitDelay = stdin, listener.Close, StopTimeout
 	return cmd, func() {
 		_, _ = listener.Close(), stdin.Close()
 		accepting.Wait()

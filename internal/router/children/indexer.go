@@ -1,17 +1,15 @@
-package router
+package children
 
 import (
 	"context"
 	"fmt"
 	"net"
-	"path/filepath"
 	"sync"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/distributedstorage/ds/internal/frontend/respserver"
-	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/sys/lograte"
 	"github.com/distributedstorage/ds/internal/transport/indexerlink"
 )
@@ -32,7 +30,7 @@ const (
 // has no process, goroutine or timer.
 //
 // A process is needed while there are indexes or commands in progress, and for indexerLinger after the latest sign of
-// an index. These are the signs: the leader has read the definitions (definitionWatch), a follower has heard of that,
+// an index. These are the signs: the leader has read the definitions (RecordIndexes), a follower has heard of that,
 // a client creates an index, or the process reports one.
 type Indexer struct {
 	log    *zap.Logger
@@ -63,11 +61,11 @@ type Indexer struct {
 	}
 }
 
-// NewIndexer returns an Indexer without a process. dir is the router's volume, and memory the process's limit in bytes.
-func NewIndexer(dir string, memory int64, log *zap.Logger) *Indexer {
-	log = lograte.Limit(log)
-	x := newIndexer(log, launchDsctlIndexer(filepath.Join(dir, config.SearchRowsFile), memory, log))
-	x.memory = memory
+// NewIndexer returns an Indexer without a process.
+func NewIndexer(env Env) *Indexer {
+	env.Log = lograte.Limit(env.Log)
+	x := newIndexer(env.Log, launchDsctlIndexer(env))
+	x.memory = env.SearchMemory
 	return x
 }
 

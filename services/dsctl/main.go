@@ -15,6 +15,7 @@ import (
 
 	"github.com/redis/go-redis/v9/logging"
 
+	"github.com/distributedstorage/ds/internal/router/children"
 	"github.com/distributedstorage/ds/internal/standalone/image"
 	"github.com/distributedstorage/ds/internal/sys/secret"
 	"github.com/distributedstorage/ds/internal/transport/endpoint"
@@ -33,17 +34,23 @@ func main() {
 		}
 		return
 	}
+	if isRoutersChild() {
+		children.RestoreName()
+	}
 	ctx, stop := cancelOnSignal()
 	status := run(cancelOnRequest(cancelOnHangup(ctx)), secret.Hide(os.Args[1:], "--password", "--from", "--requirepass", "--rename-command"), os.Stdout, os.Stderr)
 	stop()
 	os.Exit(status)
 }
 
+func isRoutersChild() bool {
+	return len(os.Args) > 2 && os.Args[1] == "--addr" && os.Args[2] == endpoint.Parent
+}
+
 // cancelOnSignal returns a context that SIGINT and SIGTERM end, unless a router has started this process. Ctrl-C and
 // many supervisors signal both, but an archiver must run until its router has closed the clients.
 func cancelOnSignal() (context.Context, context.CancelFunc) {
-	isRoutersChild := len(os.Args) > 2 && os.Args[1] == "--addr" && os.Args[2] == endpoint.Parent
-	if isRoutersChild {
+	if isRoutersChild() {
 		signal.Ignore(syscall.SIGINT, syscall.SIGTERM)
 		return context.WithCancel(context.Background())
 	}

@@ -106,7 +106,7 @@ func (a *Archiver) run(ctx context.Context, port *respserver.Server) error {
 		args = append(args, "--force-keep")
 	}
 	args = append(args, a.env.Archive)
-	cmd, release, err := childCommand(ctx, port.ServeTrusted, args...)
+	cmd, release, err := a.env.childCommand(ctx, port.ServeTrusted, args...)
 	if err != nil {
 		return err
 	}

@@ -7,9 +7,7 @@ import (
 	"errors"
 	"io"
 	"net"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"runtime/debug"
 	"strings"
@@ -35,8 +33,8 @@ const (
 
 // childCommand prepares dsctl as a child process, whose connections go to serve. The child stops when its
 // standard input ends, so it does not outlive a router that is killed. Call release once it has exited.
-func childCommand(ctx context.Context, serve func(net.Conn), args ...string) (cmd *exec.Cmd, release func(), err error) {
-	program, err := findDsctl()
+func (e *Env) childCommand(ctx context.Context, serve func(net.Conn), args ...string) (cmd *exec.Cmd, release func(), err error) {
+	program, files, err := e.Program.locate()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -58,6 +56,7 @@ func childCommand(ctx context.Context, serve func(net.Conn), args ...string) (cm
 		cmd.Env = append(cmd.Env, "GOGC=25", "GOMAXPROCS=1")
 	}
 	hostfs.DisableCodeReadahead() // the child takes its memory from the page cache
+	cmd.ExtraFiles = files
 	cmd.Stdin, cmd.Cancel, cmd.WaitDelay = stdin, listener.Close, StopTimeout
 	return cmd, func() {
 		_, _ = listener.Close(), stdin.Close()
@@ -98,20 +97,4 @@ func awaitChild(cmd *exec.Cmd, output io.Reader, log *zap.Logger, name string) e
 		return errors.New(cause)
 	}
 	return err
-}
-
-// findDsctl returns the path of dsctl: this program, a file beside it, or one in PATH.
-func findDsctl() (string, error) {
-	if self, err := os.Executable(); err == nil {
-		if info, ok := debug.ReadBuildInfo(); ok && strings.HasSuffix(info.Path, "/services/dsctl") {
-			return self, nil
-		}
-		if path, err := exec.LookPath(filepath.Join(filepath.Dir(self), "dsctl")); err == nil {
-			return path, nil
-		}
-	}
-	if path, err := exec.LookPath("dsctl"); err == nil {
-		return path, nil
-	}
-	return "", errors.New("dsctl is missing: install it beside the router, or in PATH")
 }

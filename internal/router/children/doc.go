@@ -6,5 +6,6 @@
 // archive's alarm, because a dead archiver reports nothing. Every router runs an indexer (indexer.go) while the store
 // has indexes.
 //
-// A child passes socket pairs over its standard input, and so needs no credentials.
+// A child passes socket pairs over its standard input, and so needs no credentials. It is of its router's release
+// (program.go), so the indexer's link needs no version.
 package children

@@ -127,7 +127,7 @@ func (d *Dumper) runJob(ctx context.Context, job dumpJob) (notes string, err err
 	defer cancel(nil)
 	go d.watchJob(ctx, job, cancel)
 
-	cmd, release, err := childCommand(ctx, job.serve, job.args...)
+	cmd, release, err := d.env.childCommand(ctx, job.serve, job.args...)
 	if err != nil {
 		return "", err
 	}

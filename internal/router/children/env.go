@@ -4,8 +4,9 @@ import "go.uber.org/zap"
 
 // Env is what the children need from their router.
 type Env struct {
-	Data string // the router's volume
-	Log  *zap.Logger
+	Data    string // the router's volume
+	Log     *zap.Logger
+	Program *Program // nil = each child runs the dsctl that is installed at its start
 
 	// For an Archiver:
 	Archive, ArchiveKeep string

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -34,7 +33,7 @@ func launchDsctlIndexer(env Env) indexerLauncher {
 	args := []string{"indexer", "--memory=" + strconv.FormatInt(env.SearchMemory, 10), "--file=" + rowsFile}
 	return func(serve func(net.Conn)) (*indexerProcess, error) {
 		ctx, stop := context.WithCancel(context.Background())
-		cmd, release, err := childCommand(ctx, serve, args...)
+		cmd, release, err := env.childCommand(ctx, serve, args...)
 		if err != nil {
 			stop()
 			return nil, err
@@ -63,7 +62,7 @@ func startWithLink(cmd *exec.Cmd) (conn net.Conn, output io.Reader, err error) {
 		return nil, nil, err
 	}
 	defer inherited.Close()
-	cmd.ExtraFiles = []*os.File{inherited}
+	cmd.ExtraFiles[0] = inherited
 	output, err = cmd.StdoutPipe()
 	if err == nil {
 		cmd.Stderr = cmd.Stdout

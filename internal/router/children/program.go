@@ -1,0 +1,79 @@
+package children
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"strings"
+)
+
+// Program is the dsctl that was installed when the router's process started. A package upgrade replaces or deletes
+// that file under the running router, but leaves its content to those who have it open.
+type Program struct{ file *os.File }
+
+// OpenProgram opens dsctl. Call it at the start of the process. It returns nil if dsctl is missing, or can only be run
+// by its path: without Linux' /proc, or if it is unreadable or a script, which may look for files beside itself.
+func OpenProgram() *Program {
+	path, err := findDsctl()
+	if err != nil || runtime.GOOS != "linux" {
+		return nil
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return nil
+	}
+	var magic [2]byte
+	_, readErr := file.ReadAt(magic[:], 0)
+	_, procErr := os.Stat(fmt.Sprint("/proc/self/fd/", file.Fd()))
+	if readErr != nil || procErr != nil || string(magic[:]) == "#!" {
+		_ = file.Close()
+		return nil
+	}
+	return &Program{file}
+}
+
+// Close releases the file once no more children will start. p may be nil.
+func (p *Program) Close() {
+	if p != nil {
+		_ = p.file.Close()
+	}
+}
+
+// locate returns the Path and the ExtraFiles of a child's command. The first file, descriptor 3, is left free for the
+// indexer's link. The program becomes descriptor 4, because os/exec may overwrite any descriptor that it is not given.
+func (p *Program) locate() (path string, files []*os.File, err error) {
+	if p == nil {
+		path, err = findDsctl()
+		return path, []*os.File{nil}, err
+	}
+	return "/proc/self/fd/4", []*os.File{nil, p.file}, nil
+}
+
+// findDsctl returns the path of dsctl: this program, a file beside it, or one in PATH.
+func findDsctl() (string, error) {
+	if self, err := os.Executable(); err == nil {
+		if info, ok := debug.ReadBuildInfo(); ok && strings.HasSuffix(info.Path, "/services/dsctl") {
+			return self, nil
+		}
+		if path, err := exec.LookPath(filepath.Join(filepath.Dir(self), "dsctl")); err == nil {
+			return path, nil
+		}
+	}
+	if path, err := exec.LookPath("dsctl"); err == nil {
+		return path, nil
+	}
+	return "", errors.New("dsctl is missing: install it beside the router, or in PATH")
+}
+
+// RestoreName is for the child. Linux names a process after the last element of the executed path, which for a Program
+// is a number. RestoreName gives each thread the name that ps, top and the kernel's log would otherwise show.
+func RestoreName() {
+	threads, _ := filepath.Glob("/proc/self/task/*/comm")
+	for _, name := range threads {
+		_ = os.WriteFile(name, []byte("dsctl"), 0)
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/transport/indexerlink"
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
+	"github.com/distributedstorage/ds/internal/transport/respcodec/encode"
 )
 
 // request is one command of a client. The text of each error that its methods return is an error reply.
@@ -32,7 +33,7 @@ func (s *indexer) answer(call *indexerlink.Call) {
 	defer r.memory.release()
 	reply, err := r.guard(r.execute)
 	if err != nil {
-		reply = []byte("-" + spec.SingleLine(err.Error()) + "\r\n")
+		reply = encode.Error(nil, err.Error())
 	}
 	call.Reply(reply)
 }
@@ -73,11 +74,7 @@ func (r *request) listIndexes() ([]byte, error) {
 	indexes := maps.Clone(r.mu.indexes)
 	r.mu.Unlock()
 	maps.DeleteFunc(indexes, func(_ string, x *index) bool { return r.authorize(x.listPrefixes()) != nil })
-	kind := byte('*')
-	if r.call.Resp3 {
-		kind = '~'
-	}
-	reply := respcodec.AppendHeader(nil, kind, int64(len(indexes)))
+	reply := encode.Set(nil, len(indexes), r.call.Resp3)
 	return respcodec.AppendBulks(reply, slices.Sorted(maps.Keys(indexes))...), nil
 }
 

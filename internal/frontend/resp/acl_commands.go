@@ -9,6 +9,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/acl"
 	"github.com/distributedstorage/ds/internal/command/spec"
+	"github.com/distributedstorage/ds/internal/transport/respcodec/encode"
 )
 
 // aclHandler implements the ACL subcommands, which manage users. The authenticator enforces their
@@ -211,7 +212,7 @@ func (h *aclHandler) log(c *call) {
 		for _, f := range []Setting{{"reason", d.Reason.String()}, {"context", d.Context}, {"object", d.Object}, {"username", d.User}} {
 			b = appendBulkString(appendBulkString(b, f.Name), f.Value)
 		}
-		b = appendTyped(appendBulkString(b, "age-seconds"), command.Double, fmt.Sprint(float64(h.host.Now()-d.At)/1000), resp3)
+		b = encode.Double(appendBulkString(b, "age-seconds"), fmt.Sprint(float64(h.host.Now()-d.At)/1000), resp3)
 		b = appendBulkString(appendBulkString(b, "client-info"), d.Client)
 		b = appendInt(appendBulkString(b, "entry-id"), d.ID)
 		b = appendInt(appendBulkString(b, "timestamp-created"), d.From)

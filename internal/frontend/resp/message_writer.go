@@ -1,6 +1,9 @@
 package resp
 
-import "github.com/distributedstorage/ds/internal/frontend/pubsub"
+import (
+	"github.com/distributedstorage/ds/internal/frontend/pubsub"
+	"github.com/distributedstorage/ds/internal/transport/respcodec/encode"
+)
 
 // messageWriter encodes push messages (pub/sub, MONITOR and tracking invalidations) into the output.
 type messageWriter struct {
@@ -128,7 +131,7 @@ func (w *messageWriter) appendMessage(b []byte, list []*pubsub.Message) []byte {
 	}
 	b = appendBulkString(b, m.Name)
 	if sharesPayload(m) {
-		return appendBulkHeader(b, len(m.Text))
+		return encode.BulkHeader(b, len(m.Text))
 	}
 	return appendBulk(b, m.Text)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/transport/respcodec/encode"
 )
 
 // MIGRATE runs inside an atomic step, which keeps its keys locked and is suspended while the target works:
@@ -148,7 +149,7 @@ func (m *migration) restore(key []byte, ttl int64, payload []byte, replace bool)
 	if replace {
 		tail = appendBulkString(tail, "REPLACE")
 	}
-	text := m.exchange(appendBulkHeader(head, len(payload)), payload, tail)
+	text := m.exchange(encode.BulkHeader(head, len(payload)), payload, tail)
 	m.broken = strings.HasPrefix(text, TargetIOError)
 	return text
 }

@@ -1,11 +1,11 @@
 package resp
 
 import (
-	"fmt"
 	"math"
 
 	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
+	"github.com/distributedstorage/ds/internal/transport/respcodec/encode"
 )
 
 // A long reply, such as HGETALL of a million fields, arrives as a snapshot. Once it is next to be sent, the
@@ -99,7 +99,7 @@ func (q *replyQueue) appendAggregateSlice(st *replyStream, res response) (shared
 // appendStringSlice adds the next bytes of a string to the output.
 func (q *replyQueue) appendStringSlice(st *replyStream, part []byte) {
 	if st.sent == 0 {
-		q.out = fmt.Appendf(q.out, "$%d\r\n", st.total)
+		q.out = encode.Header(q.out, '$', st.total)
 	}
 	q.out = append(q.out, part...)
 	if st.sent+int64(len(part)) == st.total {

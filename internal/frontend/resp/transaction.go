@@ -11,6 +11,7 @@ import (
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/fault"
+	"github.com/distributedstorage/ds/internal/transport/respcodec/encode"
 )
 
 // transactionHandler implements MULTI, EXEC, DISCARD and UNWATCH, and queues the commands in between.
@@ -456,10 +457,8 @@ func (h *transactionHandler) renderExec(b []byte, res response) []byte {
 		return appendError(b, errExecAbortPrefix+res.failureText())
 	case res.failed():
 		return res.appendFailure(b)
-	case res.Code == command.Nil && sl.resp3:
-		return append(b, "_\r\n"...)
 	case res.Code == command.Nil:
-		return append(b, "*-1\r\n"...)
+		return encode.NullArray(b, sl.resp3)
 	case res.Code == command.Error:
 		return appendError(b, res.Text)
 	}

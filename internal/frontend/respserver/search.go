@@ -13,6 +13,7 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/fault"
 	"github.com/distributedstorage/ds/internal/transport/indexerlink"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
+	"github.com/distributedstorage/ds/internal/transport/respcodec/encode"
 )
 
 // One goroutine relays each FT.* command to the indexer. The command stays pending in its session meanwhile, so the
@@ -96,15 +97,12 @@ const maxEchoedIndexName = 1024
 func replyWithoutIndexes(r resp.SearchRequest) []byte {
 	switch r.Command.Name {
 	case "ft._list":
-		if r.Resp3 {
-			return []byte("~0\r\n")
-		}
-		return []byte("*0\r\n")
+		return encode.Set(nil, 0, r.Resp3)
 	case "ft.info", "ft.dropindex":
-		return []byte("-" + indexerlink.UnknownIndex + "\r\n")
+		return encode.Error(nil, indexerlink.UnknownIndex)
 	case "ft.search":
-		name := spec.SingleLine(spec.Clip(r.Args[0], maxEchoedIndexName))
-		return []byte("-" + name + indexerlink.NoSuchIndexSuffix + "\r\n")
+		name := spec.Clip(r.Args[0], maxEchoedIndexName)
+		return encode.Error(nil, name+indexerlink.NoSuchIndexSuffix)
 	}
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/distributedstorage/ds/internal/command/spec"
+	"github.com/distributedstorage/ds/internal/transport/respcodec/encode"
 )
 
 // Limits of a command. The longest useful ones are AUTH and a SUBSCRIBE to every channel.
@@ -69,36 +69,26 @@ type (
 const ok = statusReply("OK")
 
 func appendReply(b []byte, reply any, resp3 bool) []byte {
-	if !resp3 {
-		switch v := reply.(type) {
-		case nil:
-			return append(b, "$-1\r\n"...)
-		case nullArray:
-			return append(b, "*-1\r\n"...)
-		case mapReply:
-			reply = []any(v)
-		case pushReply:
-			reply = []any(v)
-		}
-	}
 	var elements []any
 	switch v := reply.(type) {
-	case nil, nullArray:
-		b = append(b, "_\r\n"...)
+	case nil:
+		b = encode.Null(b, resp3)
+	case nullArray:
+		b = encode.NullArray(b, resp3)
 	case statusReply:
-		b = fmt.Appendf(b, "+%s\r\n", v)
+		b = encode.Simple(b, string(v))
 	case errorReply:
-		b = fmt.Appendf(b, "-%s\r\n", spec.SingleLine(string(v)))
+		b = encode.Error(b, string(v))
 	case int:
-		b = fmt.Appendf(b, ":%d\r\n", v)
+		b = encode.Int(b, int64(v))
 	case string:
-		b = fmt.Appendf(b, "$%d\r\n%s\r\n", len(v), v)
+		b = encode.BulkString(b, v)
 	case []any:
-		b, elements = fmt.Appendf(b, "*%d\r\n", len(v)), v
+		b, elements = encode.Array(b, len(v)), v
 	case mapReply:
-		b, elements = fmt.Appendf(b, "%%%d\r\n", len(v)/2), v
+		b, elements = encode.Map(b, len(v)/2, resp3), v
 	case pushReply:
-		b, elements = fmt.Appendf(b, ">%d\r\n", len(v)), v
+		b, elements = encode.Push(b, len(v), resp3), v
 	}
 	for _, e := range elements {
 		b = appendReply(b, e, resp3)

@@ -3,6 +3,8 @@ package engine
 import (
 	"math"
 	"strconv"
+
+	"github.com/distributedstorage/ds/internal/transport/respcodec/encode"
 )
 
 // writer encodes a reply in RESP2 or RESP3.
@@ -11,27 +13,13 @@ type writer struct {
 	resp3 bool
 }
 
-func (w *writer) header(kind byte, n int) {
-	w.b = strconv.AppendInt(append(w.b, kind), int64(n), 10)
-	w.b = append(w.b, "\r\n"...)
-}
-
-func (w *writer) integer(n int) { w.header(':', n) }
-func (w *writer) array(n int)   { w.header('*', n) }
-
-// pairs begins a map, which RESP2 has as a flat array.
-func (w *writer) pairs(n int) {
-	if w.resp3 {
-		w.header('%', n)
-	} else {
-		w.array(2 * n)
-	}
-}
-
-// status appends a simple string, which must be one line.
-func (w *writer) status(s string) {
-	w.b = append(append(append(w.b, '+'), s...), "\r\n"...)
-}
+func (w *writer) integer(n int)    { w.b = encode.Int(w.b, int64(n)) }
+func (w *writer) array(n int)      { w.b = encode.Array(w.b, n) }
+func (w *writer) pairs(n int)      { w.b = encode.Map(w.b, n, w.resp3) }
+func (w *writer) status(s string)  { w.b = encode.Simple(w.b, s) }
+func (w *writer) bytes(b []byte)   { w.b = encode.Bulk(w.b, b) }
+func (w *writer) double(f float64) { w.b = encode.Double(w.b, formatNumber(f, -1), w.resp3) }
+func (w *writer) null()            { w.b = encode.Null(w.b, w.resp3) }
 
 // label names the next value in RESP3 only.
 func (w *writer) label(name string) {
@@ -40,38 +28,16 @@ func (w *writer) label(name string) {
 	}
 }
 
-func (w *writer) bytes(b []byte) {
-	w.header('$', len(b))
-	w.b = append(append(w.b, b...), "\r\n"...)
-}
-
 // texts appends a bulk string for each argument.
 func (w *writer) texts(list ...string) {
 	for _, s := range list {
-		w.bytes([]byte(s))
+		w.b = encode.BulkString(w.b, s)
 	}
 }
 
 func (w *writer) list(list []string) {
 	w.array(len(list))
 	w.texts(list...)
-}
-
-func (w *writer) double(f float64) {
-	text := formatNumber(f, -1)
-	if w.resp3 {
-		w.b = append(append(append(w.b, ','), text...), "\r\n"...)
-	} else {
-		w.texts(text)
-	}
-}
-
-func (w *writer) null() {
-	if w.resp3 {
-		w.b = append(w.b, "_\r\n"...)
-	} else {
-		w.header('$', -1)
-	}
 }
 
 // formatNumber is C's %g with a number of digits. With -1, it uses as few as identify the number.

@@ -12,7 +12,7 @@ var pure = []string{
 	"internal/kv", "internal/command", "internal/coord", "internal/ops/health", "internal/router/raftcore",
 	"internal/server/replica", "internal/frontend/pubsub", "internal/frontend/resp", "internal/frontend/topology",
 	"internal/frontend/readindex", "internal/frontend/receipt", "internal/search/engine",
-	"internal/search/control",
+	"internal/search/control", "internal/transport/respcodec/encode",
 }
 
 // impure maps each import that pure packages must avoid to its alternative. An entry also covers

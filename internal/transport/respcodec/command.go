@@ -1,6 +1,6 @@
 package respcodec
 
-import "strconv"
+import "github.com/distributedstorage/ds/internal/transport/respcodec/encode"
 
 // AppendCommand appends a command in RESP.
 func AppendCommand(b []byte, words ...string) []byte {
@@ -10,12 +10,12 @@ func AppendCommand(b []byte, words ...string) []byte {
 // AppendBulks appends each word as a bulk string.
 func AppendBulks(b []byte, words ...string) []byte {
 	for _, word := range words {
-		b = append(append(AppendHeader(b, '$', int64(len(word))), word...), "\r\n"...)
+		b = encode.BulkString(b, word)
 	}
 	return b
 }
 
 // AppendHeader appends the line that begins an array or a bulk string of length n.
 func AppendHeader(b []byte, kind byte, n int64) []byte {
-	return append(strconv.AppendInt(append(b, kind), n, 10), "\r\n"...)
+	return encode.Header(b, kind, n)
 }

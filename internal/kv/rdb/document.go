@@ -15,12 +15,14 @@ const (
 	documentAsCBOR = documentModuleID | 4 // Redis since 8.8
 )
 
-// moduleTypes has the values of modules that can be read, by their IDs.
-var moduleTypes = map[uint64]keyType{
-	documentAsText: {layout: "m", kind: kv.TypeJSON, read: (*memberDecoder).readTextDocument},
-	documentAsCBOR: {layout: "m", kind: kv.TypeJSON, read: (*memberDecoder).readCBORDocument},
+func init() {
+	codecs[kv.TypeJSON] = codec{code: typeModule, encode: (*encoder).encodeDocument}
 
-	filterWithGrowth: {layout: "m", kind: kv.TypeBloom, read: (*memberDecoder).readFilter},
+	t := keyType{layout: "m", kind: kv.TypeJSON, oneMember: true, read: (*memberDecoder).readTextDocument}
+	moduleTypes[documentAsText] = t
+	t.read = (*memberDecoder).readCBORDocument
+	moduleTypes[documentAsCBOR] = t
+	otherEncodings[documentModuleID] = "dsctl copy --scan can read it from a running server"
 }
 
 // OneMember returns the Members of a document.

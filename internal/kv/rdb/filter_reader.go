@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/bloom"
 )
 
@@ -18,6 +19,15 @@ const (
 
 	filterWithGrowth = filterModuleID | 4 // RedisBloom 2 and Redis 8
 )
+
+func init() {
+	codecs[kv.TypeBloom] = codec{code: typeModule, encode: (*encoder).encodeFilter}
+
+	moduleTypes[filterWithGrowth] = keyType{
+		layout: "m", kind: kv.TypeBloom, begin: (*Reader).beginFilter, read: (*memberDecoder).readFilter,
+	}
+	otherEncodings[filterModuleID] = "Bloom filter of another version of RedisBloom"
+}
 
 // filterState has the fields of a filter that precede its layers.
 type filterState struct {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/bloom"
 )
 
@@ -17,6 +18,13 @@ type filterEncoder struct {
 	end    uint64 // of the current layer
 	// packed takes the bytes of the current layer if that is compressed.
 	packed *lzfWriter
+}
+
+// EncodeLongFilter returns the payload of a Bloom filter, of at most limit bytes.
+func EncodeLongFilter(chunks Members, limit int64, pace Pace) ([]byte, error) {
+	return encodeBounded(typeModule, limit, pace, func(e *encoder) error {
+		return e.encodeFilter(&Record{Type: kv.TypeBloom, Members: chunks})
+	})
 }
 
 // encodeFilter holds no more than a chunk in memory, unless the encoder has no sink.

@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"iter"
-
-	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // A string or a Bloom filter that is mostly zero can be much longer than its payload. This file encodes such values
@@ -40,13 +38,6 @@ func EncodeLongString(size int, parts iter.Seq2[int, []byte], limit int64, pace 
 			}
 		}
 		return e.encodePacked(packed, uint64(size))
-	})
-}
-
-// EncodeLongFilter returns the payload of a Bloom filter, of at most limit bytes.
-func EncodeLongFilter(chunks Members, limit int64, pace Pace) ([]byte, error) {
-	return encodeBounded(typeModule, limit, pace, func(e *encoder) error {
-		return e.encodeFilter(&Record{Type: kv.TypeBloom, Members: chunks})
 	})
 }
 

@@ -51,11 +51,11 @@ func (d *Reader) beginValue(t keyType) {
 	r.Type, r.Len, r.Members, r.FieldsExpire = t.kind, -1, m.readAll, t.fieldsExpire
 	m.decoder, m.spill, m.unread, m.minExpiry = &d.decoder, d.Spill, 1, 0
 	m.member = Member{Name: m.member.Name[:0], Value: m.member.Value[:0]}
-	if t.kind == kv.TypeStream {
+	if t.readsAll {
 		m.keyType = t
 		return
 	}
-	if t.kind == kv.TypeJSON {
+	if t.oneMember {
 		r.Len = 1
 	}
 	if t.layout[0] == 'e' {

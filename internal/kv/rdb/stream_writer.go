@@ -299,3 +299,26 @@ func (p *listpack) endEntry(start int) {
 	slices.Reverse(p.b[end:])
 	p.count++
 }
+
+func (w *Writer) writeStream(r *Record) error {
+	stream, err := encodeStream(w.spill, r.Members, false)
+	if err != nil {
+		return err
+	}
+	if stream.code != typeStreamProducers && stream.summary != noProducers {
+		w.b = stream.summary.appendField(w.b)
+	}
+	w.beginKey(r, stream.code)
+	return w.spill.MoveTo(stream.completeInto(&w.encoder))
+}
+
+func encodeStreamPayload(r *Record, pace Pace) ([]byte, error) {
+	var body memory
+	stream, err := encodeStream(&body, r.Members, true)
+	if err != nil {
+		return nil, err
+	}
+	b := append(make(memory, 0, 1+len(body)+footerBytes), stream.code)
+	_, _ = stream.completeInto(&b).Write(body) // memory does not fail
+	return appendFooter(b, versionOf(stream.code), pace), nil
+}

@@ -13,7 +13,11 @@ type keyType struct {
 	kind         kv.Type
 	read         func(*memberDecoder) // reads the whole collection, or one repetition of its layout
 	packed       bool                 // a repetition may hold any number of members
+	readsAll     bool                 // read takes the whole layout, although that begins with a repetition
+	oneMember    bool                 // a value has exactly one
 	fieldsExpire bool
+	// begin, unless nil, reads the first fields of a module's value. It returns the reason if they are unsupported.
+	begin func(*Reader) (problem string)
 }
 
 const (
@@ -25,6 +29,7 @@ const (
 
 var valkeyTypes = map[byte]keyType{22: {layout: "(sse)", kind: kv.TypeHash, read: (*memberDecoder).readValkeyField, fieldsExpire: true}}
 
+// types has the basic types. Each other type adds itself in its own file.
 var types = map[byte]keyType{
 	0: {kind: kv.TypeString},
 
@@ -50,12 +55,6 @@ var types = map[byte]keyType{
 	23: {layout: "s", kind: kv.TypeHash, read: (*memberDecoder).readExpiringListpack, fieldsExpire: true},
 	24: {layout: "e(lss)", kind: kv.TypeHash, read: (*memberDecoder).readExpiringField, fieldsExpire: true},
 	25: {layout: "es", kind: kv.TypeHash, read: (*memberDecoder).readExpiringListpack, fieldsExpire: true},
-
-	15: {layout: "(ss)lll(sll(gel)(se(g)))", kind: kv.TypeStream, read: streamReader(streamPlain)},
-	19: {layout: "(ss)llllllll(slll(gel)(se(g)))", kind: kv.TypeStream, read: streamReader(streamCounters)},
-	21: {layout: "(ss)llllllll(slll(gel)(see(g)))", kind: kv.TypeStream, read: streamReader(streamActiveTimes)},
-	26: {layout: "(ss)llllllll(slll(gel)(see(g)))ll(s(sll))ll", kind: kv.TypeStream, read: streamReader(streamProducers)},
-	27: {layout: "(ss)llllllll(slll(gel)(see(g))(g))ll(s(sll))ll", kind: kv.TypeStream, read: streamReader(streamReleased)},
 }
 
 // unreadableTypes names the types of Redis that can neither be read nor skipped.

@@ -31,11 +31,11 @@ func (c *commandWriter) Write(r *Record) error {
 	key := string(r.Key)
 	c.writeCommand("DEL", key)
 	var err error
-	switch r.Type {
-	case kv.TypeString:
+	switch export := CommandsOf(r.Type).export; {
+	case r.Type == kv.TypeString:
 		err = c.writeParts(key, r)
-	case kv.TypeStream:
-		err = c.writeStream(key, r.Members)
+	case export != nil:
+		err = export(c, key, r.Members)
 	default:
 		err = SplitIntoCommands(r.Type, key, r.Members, exportLimit, func(words []string, _ int) error {
 			c.writeCommand(words...)

@@ -5,7 +5,19 @@
 // the codec of RDB, which DUMP and RESTORE use too.
 //
 // A JSON document is a collection with one member, its text, which is held in memory. A paged string is a
-// plain string. A new type needs a row in commandsByType, and its encoding in each format.
+// plain string.
+//
+// # Adding a type
+//
+// Generic code reads a type's row, Commands. Only files that are named after a type may name its kv.Type, which lint
+// checks for all but the five basic types. Each of these files fills in its package's table in an init function:
+//
+//  1. In package rdb: codecs for writing, and moduleTypes or types for reading. Remove the type from
+//     unsupportedTypes if it is there.
+//  2. Here: commandsByType. Set Length and add, and Module if Redis needs one. That describes a value with one
+//     member, which is read with DUMP. A collection also sets Shape and Form, from which JSON Lines, the
+//     commands of a restore and the replies of DS SNAPSHOT READ follow. document.go is a small example.
+//  3. In package migrate, only if DUMP, DS SNAPSHOT and Scan don't suffice to read the type from a server: readers.
 //
 // # JSON Lines
 //

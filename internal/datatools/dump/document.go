@@ -5,11 +5,28 @@ import (
 	"fmt"
 
 	"github.com/distributedstorage/ds/internal/command/jsondoc"
+	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // DocumentAdvice names the remedies for a store that refuses the JSON commands.
 const DocumentAdvice = "the store does not offer JSON: that needs release 0.5.0, dsctl upgrade-format after an upgrade, " +
 	"and the permission +ds|anysize if the store has --json-commands=false"
+
+// DocumentPrefix begins the name of each command on documents.
+const DocumentPrefix = "JSON."
+
+func init() {
+	commandsByType[kv.TypeJSON] = Commands{
+		// Without NOESCAPE, RedisJSON 1 escapes each byte of a character separately.
+		Length: "EXISTS", read: []string{"JSON.GET", "NOESCAPE", "."},
+		add: []string{"JSON.SET"}, afterKey: []string{"$"}, Normalize: CanonicalizeDocument,
+		Module: &Module{
+			prefix: DocumentPrefix, invalidArgs: []string{"$", ""}, MayBeHidden: true,
+			Noun: "JSON document", Feature: "JSON", Name: "a JSON module", Permission: "+json.set",
+			Advice: DocumentAdvice,
+		},
+	}
+}
 
 // ErrInvalidDocument means that the store would refuse a text.
 var ErrInvalidDocument = errors.New("is not a valid JSON document")

@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-
-	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // jsonArray is the value of a collection in JSON Lines. A short one is set aside, so that the fields of its
@@ -105,10 +103,11 @@ func (j *jsonReader) readMembers(visit func(*Member) error) error {
 func (j *jsonReader) readMember(s *jsonScanner) (err error) {
 	m := &j.array.member
 	*m = Member{Name: m.Name[:0], Value: m.Value[:0], Row: m.Row[:0]}
-	if j.record.Type == kv.TypeStream {
+	form := FormOf(j.record.Type)
+	switch form {
+	case Rows:
 		return j.readRow(s)
-	}
-	if CommandsOf(j.record.Type).WordsPerMember == 1 {
+	case Names:
 		m.Name, err = j.readText(s, m.Name)
 		return err
 	}
@@ -125,7 +124,7 @@ func (j *jsonReader) readMember(s *jsonScanner) (err error) {
 	if _, err = s.expect(","); err != nil {
 		return err
 	}
-	if j.record.Type != kv.TypeSortedSet {
+	if form == Pairs {
 		err = j.readFieldValue(s, m)
 	} else {
 		m.Score, err = j.readScore(s)

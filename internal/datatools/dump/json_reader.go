@@ -190,8 +190,8 @@ func (j *jsonReader) finishRecord() error {
 		err = errors.New("a value that is an array needs the field type: list, hash, set, zset or stream")
 	case r.Type == kv.TypeString:
 		r.Size, r.Value, err = j.decode("value", &j.value)
-	case r.Type == kv.TypeJSON:
-		err = j.finishDocument()
+	case ShapeOf(r.Type) == Whole:
+		err = j.finishWhole()
 	case !j.array.unread || j.fields["value64"]:
 		err = fmt.Errorf("a %s needs an array in the field value, and no value64", r.Type)
 	default:
@@ -200,9 +200,14 @@ func (j *jsonReader) finishRecord() error {
 	return err
 }
 
-func (j *jsonReader) finishDocument() error {
+// finishWhole makes the field value the only member of the record.
+func (j *jsonReader) finishWhole() error {
 	if j.array.unread {
-		return errors.New("a JSON document needs its text as a string in the field value")
+		noun := TypeName(j.record.Type)
+		if module := CommandsOf(j.record.Type).Module; module != nil {
+			noun = module.Noun
+		}
+		return fmt.Errorf("a %s needs its text as a string in the field value", noun)
 	}
 	size, value, err := j.decode("value", &j.value)
 	if err != nil {

@@ -6,8 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/zeebo/xxh3"
-
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/bloom"
@@ -86,24 +84,6 @@ func (n *node) readChunk(r *record, cursor uint64) (next uint64, chunk []byte, e
 		return 0, nil, n.RefusalError("to read "+r.String(), reply)
 	}
 	return uint64(reply.Items[0].N), []byte(reply.Items[1].Text), nil
-}
-
-// hashChunk returns a chunk's part of the digest. Their sum does not depend on where the chunks begin and end.
-func hashChunk(m *dump.Member) (sum uint64) {
-	if string(m.Name) == rdb.HeaderCursor {
-		return xxh3.Hash(m.Value)
-	}
-	const multiplier = 0x9e3779b97f4a7c15 // 2^64 divided by the golden ratio
-	cursor, _ := strconv.ParseUint(string(m.Name), 10, 64)
-	start := cursor - uint64(len(m.Value))
-	for i, b := range m.Value {
-		if b != 0 {
-			h := ((start+uint64(i))<<8 | uint64(b)) * multiplier
-			h = (h ^ h>>32) * multiplier
-			sum += h ^ h>>32
-		}
-	}
-	return sum
 }
 
 // filterDefaults has a server's settings for a new filter, as the arguments of BF.INSERT.

@@ -212,7 +212,8 @@ func TestStoreWithoutFiltersNamesTheRemedy(t *testing.T) {
 func TestDigestOfAFilter(t *testing.T) {
 	digest := func(cursorsAndChunks ...string) (sum uint64) {
 		for pair := range slices.Chunk(cursorsAndChunks, 2) {
-			sum += hashChunk(&dump.Member{Name: []byte(pair[0]), Value: []byte(pair[1])})
+			part, _ := dump.CommandsOf(kv.TypeBloom).Hash(&dump.Member{Name: []byte(pair[0]), Value: []byte(pair[1])})
+			sum += part
 		}
 		return sum
 	}

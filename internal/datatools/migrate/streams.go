@@ -6,8 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zeebo/xxh3"
-
 	"github.com/distributedstorage/ds/internal/command/spec"
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/kv"
@@ -16,33 +14,6 @@ import (
 )
 
 // This file reads and fingerprints the stream of a live server, on either side, as rows (see rdb.Row).
-
-// hashRow returns a row's part of the digest and of the volatile hash. The digest covers only what Redis
-// replicates and every version has: entries, the last ID, groups, and pending entries with their owners.
-// Redis does not replicate a new consumer or a repeated delivery in every case.
-func hashRow(row rdb.Row) (digest, volatile uint64) {
-	hash := func(words ...[]byte) (sum uint64) {
-		for _, word := range words {
-			sum = xxh3.HashSeed(word, sum)
-		}
-		return sum
-	}
-	switch row.Kind() {
-	case rdb.RowStream:
-		return hash(row[0], row[3]), 0
-	case rdb.RowGroup:
-		return hash(row[:3]...), 0
-	case rdb.RowPending:
-		return hash(row[:3]...), hash(row[1], row[2], row[5])
-	case rdb.RowConsumer:
-		return 0, hash(row[:3]...)
-	case rdb.RowRetention:
-		return 0, hash(row...)
-	case rdb.RowPair, rdb.RowCounters: // a pair comes with an entry, and expires by itself
-		return 0, 0
-	}
-	return hash(row...), 0
-}
 
 // decodeStream returns the rows of a small stream from the reply to DUMP, which unlike the other commands can
 // be pipelined. If the server refuses DUMP, or has a newer format, it reads the stream in slices.

@@ -38,7 +38,8 @@ func ParseSnapshot(db int, key string, taken respcodec.Reply) (*Snapshot, error)
 		return nil, fmt.Errorf("%q has the type %.40q, which is newer than this dsctl", key, fields[1].Text)
 	}
 	r := dump.Record{DB: db, Key: []byte(key), Type: t, FieldsExpire: fieldsExpire, Len: fields[2].N, Expiry: max(0, fields[3].N)}
-	s := &Snapshot{Record: r, id: strconv.FormatInt(fields[0].N, 10), wordsPerMember: int64(dump.CommandsOf(t).WordsPerMember), items: r.Len}
+	s := &Snapshot{Record: r, id: strconv.FormatInt(fields[0].N, 10), items: r.Len}
+	s.wordsPerMember = int64(dump.CommandsOf(t).WordsPerMember())
 	if t == kv.TypeString {
 		s.Size = fields[len(fields)-1].N
 	}

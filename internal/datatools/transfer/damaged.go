@@ -8,8 +8,6 @@ import (
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/kv/bloom"
-	"github.com/distributedstorage/ds/internal/kv/rdb"
 )
 
 // This file leaves damaged keys out of a backup.
@@ -62,8 +60,8 @@ func (s *spool) putOrPad(r dump.Record, fromScan bool) error {
 			return err
 		}
 		damage, err = err, nil
-		if r.Type == kv.TypeBloom {
-			return padFilter(left == r.Len, visit)
+		if pad := dump.CommandsOf(r.Type).Pad; pad != nil {
+			return pad(left == r.Len, visit)
 		}
 		var empty dump.Member
 		for ; left > 0 && err == nil; left-- {
@@ -73,18 +71,6 @@ func (s *spool) putOrPad(r dump.Record, fromScan bool) error {
 	}
 	err := s.put(&r, fromScan)
 	return cmp.Or(err, damage)
-}
-
-// padFilter completes a Bloom filter, which needs only a header.
-func padFilter(lacksHeader bool, visit func(*dump.Member) error) error {
-	if !lacksHeader {
-		return nil
-	}
-	f, err := bloom.New(bloom.DefaultPlan())
-	if err != nil {
-		return err
-	}
-	return visit(rdb.HeaderChunk(&f))
 }
 
 // listDamaged returns the damaged keys, sorted by database and name.

@@ -48,6 +48,15 @@ func (m *Member) Size() int64 {
 	return int64(size)
 }
 
+// LongestWord returns the bytes of the member's name or value, or of the longest word of its row.
+func (m *Member) LongestWord() int64 {
+	longest := max(len(m.Name), len(m.Value))
+	for _, word := range m.Row {
+		longest = max(longest, len(word))
+	}
+	return int64(longest)
+}
+
 // Skipped counts the contents of a file that the store has no equivalent for.
 type Skipped struct {
 	Keys       map[string]int64 `json:"skipped-keys,omitempty"`        // by type

@@ -46,10 +46,10 @@ func ParseSnapshot(db int, key string, taken respcodec.Reply) (*Snapshot, error)
 	if fieldsExpire {
 		s.wordsPerMember++
 	}
-	if dump.ShapeOf(t) == dump.Whole {
+	switch dump.ShapeOf(t) {
+	case dump.Whole:
 		s.Len = 1
-	}
-	if t == kv.TypeBloom {
+	case dump.Chunked:
 		s.wordsPerMember = 1 // a row of chunks
 	}
 	return s, nil
@@ -89,7 +89,7 @@ func (c *Conn) ReadSnapshots(all []*Snapshot, between func() error, use func(i i
 			members.Reader = in
 			last := positions[i] >= s.items
 			slice := func(visit func(*dump.Member) error) error { return members.readSlice(s, n, visit) }
-			if s.Type == kv.TypeJSON {
+			if dump.ShapeOf(s.Type) == dump.Whole && s.Type != kv.TypeString {
 				slice = s.joinPieces(slice, last)
 			}
 			return use(i, slice, last)
@@ -130,12 +130,12 @@ type memberReader struct {
 }
 
 func (in *memberReader) readSlice(s *Snapshot, n int64, visit func(*dump.Member) error) (err error) {
-	if s.Type == kv.TypeBloom {
+	if dump.ShapeOf(s.Type) == dump.Chunked {
 		return in.readChunks(n, visit)
 	}
 	for ; n > 0 && err == nil; n-- {
 		err = in.readMember(s)
-		isSkipped := err == nil && s.Type == kv.TypeStream && in.member.Row.Kind() == rdb.RowSkip
+		isSkipped := err == nil && dump.FormOf(s.Type) == dump.Rows && in.member.Row.Kind() == rdb.RowSkip
 		if err == nil && !isSkipped {
 			err = visit(&in.member)
 		}
@@ -143,7 +143,7 @@ func (in *memberReader) readSlice(s *Snapshot, n int64, visit func(*dump.Member)
 	return err
 }
 
-// readChunks reads rows of a Bloom filter. Each has the cursors and the bytes of any number of chunks.
+// readChunks reads rows of a chunked value. Each has the cursors and the bytes of any number of chunks.
 func (in *memberReader) readChunks(rows int64, visit func(*dump.Member) error) (err error) {
 	m := &in.member
 	*m = dump.Member{Name: m.Name, Value: m.Value}
@@ -164,14 +164,14 @@ func (in *memberReader) readChunks(rows int64, visit func(*dump.Member) error) (
 }
 
 func (in *memberReader) readMember(s *Snapshot) (err error) {
-	m := &in.member
-	if *m = (dump.Member{Name: m.Name[:0], Value: m.Value[:0], Row: m.Row[:0]}); s.Type == kv.TypeStream {
+	m, form := &in.member, dump.FormOf(s.Type)
+	if *m = (dump.Member{Name: m.Name[:0], Value: m.Value[:0], Row: m.Row[:0]}); form == dump.Rows {
 		return in.readRow(m)
 	}
-	if m.Name, err = in.readWord(m.Name); err == nil && (s.Type == kv.TypeHash || s.Type == kv.TypeString) {
+	if m.Name, err = in.readWord(m.Name); err == nil && form == dump.Pairs {
 		m.Value, err = in.readWord(m.Value)
 	}
-	if err != nil || s.Type != kv.TypeSortedSet && !s.FieldsExpire {
+	if err != nil || form != dump.Scores && !s.FieldsExpire {
 		return err
 	}
 	if in.word, err = in.readWord(in.word); err == nil && s.FieldsExpire {

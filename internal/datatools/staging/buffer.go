@@ -100,10 +100,10 @@ func (b *Buffer) addAt(key sortKey, m *dump.Member) error {
 		}
 	}
 	e, start, number := binary.LittleEndian, len(b.arena), uint64(m.Expiry)
-	switch b.kind {
-	case kv.TypeSortedSet:
+	switch dump.FormOf(b.kind) {
+	case dump.Scores:
 		number = math.Float64bits(m.Score)
-	case kv.TypeStream:
+	case dump.Rows:
 		number = key.sequence
 	}
 	b.arena = e.AppendUint64(e.AppendUint64(e.AppendUint32(b.arena, key.hash), key.id), number)
@@ -153,7 +153,7 @@ func (b *Buffer) Members(visit func(*dump.Member) error) error {
 		return b.mergeRuns(visit)
 	}
 	b.sortEntries()
-	if b.kind != kv.TypeStream && len(b.entries) <= maxOrdered {
+	if dump.FormOf(b.kind) != dump.Rows && len(b.entries) <= maxOrdered {
 		slices.SortFunc(b.entries, func(x, y entry) int { return x.start - y.start })
 	}
 	var m dump.Member
@@ -169,12 +169,12 @@ func (b *Buffer) Members(visit func(*dump.Member) error) error {
 func (b *Buffer) decodeMember(encoded []byte, m *dump.Member) {
 	nameEnd := headerBytes + binary.LittleEndian.Uint32(encoded[20:])
 	m.Name, m.Value = encoded[headerBytes:nameEnd], encoded[nameEnd:]
-	switch number := binary.LittleEndian.Uint64(encoded[12:]); b.kind {
-	case kv.TypeSortedSet:
+	switch number := binary.LittleEndian.Uint64(encoded[12:]); dump.FormOf(b.kind) {
+	case dump.Scores:
 		m.Score = math.Float64frombits(number)
-	case kv.TypeHash:
+	case dump.Pairs:
 		m.Expiry = int64(number)
-	case kv.TypeStream:
+	case dump.Rows:
 		for m.Row = m.Row[:0]; len(m.Name) > 0; {
 			end := 4 + binary.LittleEndian.Uint32(m.Name)
 			m.Row, m.Name = append(m.Row, m.Name[4:end]), m.Name[end:]
@@ -211,7 +211,7 @@ func (r *run) next() (*run, error) {
 	}
 	e := binary.LittleEndian
 	r.sortKey = sortKey{hash: e.Uint32(header), id: e.Uint64(header[4:])}
-	if r.kind == kv.TypeStream {
+	if dump.FormOf(r.kind) == dump.Rows {
 		r.sequence = e.Uint64(header[12:])
 	}
 	r.unread = headerBytes + int(e.Uint32(header[20:])) + int(e.Uint32(header[24:]))

@@ -34,10 +34,10 @@ func BatchLimit(maxValue int64) dump.Limit {
 
 // StoredBytes estimates how much a member adds to the size that maxmemory limits.
 func StoredBytes(t kv.Type, m *dump.Member) int64 {
-	switch t {
-	case kv.TypeList, kv.TypeStream:
+	switch {
+	case dump.ShapeOf(t) == dump.Sequence:
 		return m.Size() + 2
-	case kv.TypeSortedSet:
+	case dump.FormOf(t) == dump.Scores:
 		return 2*m.Size() + 24
 	}
 	if m.Expiry != 0 { // the field is also in the index by expiry
@@ -89,7 +89,8 @@ const markerField = Prefix + "\x00marker"
 // Add runs a command of dump.SplitValue on the temporary key. No member of a hash or a set may be
 // added twice.
 func (l *Load) Add(words []string, members int) error {
-	if words[dump.CommandsOf(l.kind).KeyIndex()] = l.Name; words[0] == "HPEXPIREAT" {
+	c := dump.CommandsOf(l.kind)
+	if words[c.KeyIndex()] = l.Name; words[0] == "HPEXPIREAT" {
 		l.expiries = append(l.expiries, slices.Clone(words))
 		return l.mark()
 	}
@@ -102,19 +103,17 @@ func (l *Load) Add(words []string, members int) error {
 	}
 	l.begun, l.expiries = true, nil
 	replies, err := l.exec(commands...)
-	if refusal, _ := errors.AsType[respcodec.Refusal](err); l.kind == kv.TypeBloom && refusal == "ERR not found" {
+	if refusal, _ := errors.AsType[respcodec.Refusal](err); refusal != "" && string(refusal) == c.NoKeyError {
 		return ErrDisturbed
 	}
 	if err != nil {
 		return err
 	}
 	expected := int64(members)
-	if l.members += expected; l.kind == kv.TypeList {
+	if l.members += expected; c.Shape == dump.Sequence {
 		expected = l.members
 	}
-	// DS XLOAD checks the order of the IDs, and BF.LOADCHUNK that the filter exists.
-	checksItself := l.kind == kv.TypeStream || l.kind == kv.TypeBloom
-	if replies[len(replies)-2].N != expected && !checksItself {
+	if replies[len(replies)-2].N != expected && !c.ChecksAdds {
 		return ErrDisturbed
 	}
 	return nil

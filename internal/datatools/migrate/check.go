@@ -226,7 +226,7 @@ func (s *storeFacts) read(c *respclient.Conn) (err error) {
 
 // revealDocuments lets a store with --json-commands=false accept documents.
 func (s *storeFacts) revealDocuments(c *respclient.Conn) error {
-	offered, err := c.RevealDocuments()
+	offered, err := c.Reveal([]string{"JSON.SET"})
 	if !offered {
 		return err
 	}

@@ -170,9 +170,9 @@ func ToInt(text string) int64 {
 	return n
 }
 
-// RevealDocuments sends DS ANYSIZE, which overrides --json-commands=false for this connection. It reports whether
-// the store then offers JSON.
-func (c *Conn) RevealDocuments() (offered bool, err error) {
-	replies, err := c.Do(new(Pipeline).Add("DS", "ANYSIZE").Add("JSON.SET"))
+// Reveal sends DS ANYSIZE, which overrides --json-commands=false for this connection. It reports whether
+// the store then knows the probe's command.
+func (c *Conn) Reveal(probe []string) (offered bool, err error) {
+	replies, err := c.Do(new(Pipeline).Add("DS", "ANYSIZE").Add(probe...))
 	return err == nil && !replies[1].IsUnknownCommand(), err
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/distributedstorage/ds/internal/datatools/archive"
 	"github.com/distributedstorage/ds/internal/datatools/dump"
-	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/rdb"
 )
 
@@ -59,7 +58,7 @@ func captureSnapshot(ctx context.Context, a Address, dir string, o Options) (con
 // findVersion encodes the records whose version of RDB depends on their members, without keeping the result.
 func (s *capture) findVersion() (int, error) {
 	w := dump.NewRDB(io.Discard, rdb.Redis74, s.dir)
-	_, err := s.copySelected(w, func(r *dump.Record) bool { return r.Type == kv.TypeStream || r.FieldsExpire })
+	_, err := s.copySelected(w, func(r *dump.Record) bool { return rdb.IsBuffered(r.Type) || r.FieldsExpire })
 	return w.NeededVersion(), err
 }
 

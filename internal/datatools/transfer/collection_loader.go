@@ -53,7 +53,7 @@ func (c *collectionLoader) put(e entry, r *dump.Record) (err error) {
 	var heldMembers int
 	var load *staging.Load
 	add := func(words []string, n int) (err error) {
-		if load == nil && c.mayHold(held, words) {
+		if load == nil && c.mayHold(r.Type, held, words) {
 			held, heldMembers = append(held, slices.Clone(words)), heldMembers+n
 			return nil
 		}
@@ -79,7 +79,7 @@ func (c *collectionLoader) put(e entry, r *dump.Record) (err error) {
 			return nil
 		}
 		added += int64(n)
-		showsProgress := report != nil && r.Type != kv.TypeBloom // whose first command counts all its items
+		showsProgress := report != nil && dump.ShapeOf(r.Type) != dump.Chunked // its header counts for all
 		if showsProgress && added >= minProgressMembers {
 			report(added, total)
 		}
@@ -109,11 +109,11 @@ func (c *collectionLoader) put(e entry, r *dump.Record) (err error) {
 }
 
 // mayHold reports whether a command belongs to the first batch of its collection.
-func (c *collectionLoader) mayHold(held [][]string, words []string) bool {
+func (c *collectionLoader) mayHold(t kv.Type, held [][]string, words []string) bool {
 	switch {
 	case held == nil:
 		return true
-	case words[0] == dump.LoadChunk: // the header and each layer need a command
+	case dump.ShapeOf(t) == dump.Chunked: // even a small value has several chunks, each with a command
 		return int64(measureCommands(held)+measureCommands([][]string{words})) <= c.batch.Bytes
 	}
 	return words[0] != held[0][0] && len(held) < maxHeldCommands

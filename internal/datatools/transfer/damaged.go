@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
-	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/kv/rdb"
 )
 
 // This file leaves damaged keys out of a backup.
@@ -49,7 +49,7 @@ func (r *snapshotReader) skipIfDamaged(rec *dump.Record, err error) error {
 // putOrPad is like put, for a collection whose members may end early with damage. It returns that error,
 // but first completes the record with empty members, so that the spool stays readable.
 func (s *spool) putOrPad(r dump.Record, fromScan bool) error {
-	if r.Type == kv.TypeStream { // nothing of a stream is written before its last row
+	if rdb.IsBuffered(r.Type) { // nothing is written before the last member
 		return s.put(&r, fromScan)
 	}
 	var damage error

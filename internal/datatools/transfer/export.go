@@ -93,14 +93,13 @@ func spoolSource(ctx context.Context, from Source, dir string, o Options) (*spoo
 	}
 	in, buffer := &input{Options: o, source: from}, staging.NewBuffer(kv.TypeSet)
 	defer buffer.Close()
-	hasDocuments, hasBloom := false, false
+	var has [kv.Types]bool
 	_, err = in.verify(ctx, func(r *dump.Record) (err error) {
-		hasDocuments = hasDocuments || r.Type == kv.TypeJSON
+		has[r.Type] = true
 		noteDefinitions(o, r)
-		hasBloom = hasBloom || r.Type == kv.TypeBloom
-		if r.Type == kv.TypeStream {
+		if dump.FormOf(r.Type) == dump.Rows {
 			r.Members = buffer.SortStream(dump.DropExpiredPairs(r.Members, in.now()))
-		} else if r.Type != kv.TypeString && r.Type != kv.TypeBloom {
+		} else if rdb.NeedsLen(r.Type) {
 			if r, err = withLength(*r, buffer); err != nil {
 				return err
 			} else if r.Len == 0 {
@@ -121,11 +120,10 @@ func spoolSource(ctx context.Context, from Source, dir string, o Options) (*spoo
 		o.Note("the dump has the IDs of idempotent producers, so it needs Redis 8.6 or later. " +
 			"An export leaves them out once their IDMP-DURATION has passed")
 	}
-	if hasDocuments {
-		o.Note("the dump has JSON documents, so it needs Redis 8, or a server with a JSON module")
-	}
-	if hasBloom {
-		o.Note("the dump has Bloom filters, so it needs Redis 8, or a server with RedisBloom")
+	for _, t := range dump.ListModuleTypes() {
+		if m := dump.CommandsOf(t).Module; has[t] {
+			o.Note(fmt.Sprintf("the dump has %ss, so it needs Redis 8, or a server with %s", m.Noun, m.Name))
+		}
 	}
 	return s, nil
 }

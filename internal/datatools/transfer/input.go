@@ -13,7 +13,6 @@ import (
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/kv/rdb"
 )
 
 // input is the part of a source that the options select.
@@ -26,9 +25,8 @@ type input struct {
 	repeatsKeys bool     // a later record may replace an earlier one; set when a pass begins
 	verified    bool
 
-	skipsDocuments bool // the store lacks JSON, and the options permit that
-	skipsBloom     bool // likewise for Bloom filters
-	dropsProducers bool // the store has no idempotent producers
+	skips          [kv.Types]bool // the store lacks the type, and the options permit that
+	dropsProducers bool           // the store has no idempotent producers
 }
 
 // now returns the time in Unix milliseconds.
@@ -56,12 +54,10 @@ func (in *input) forEachRecord(ctx context.Context, visit func(*dump.Record) err
 			return nil
 		} else if r.FieldsExpire {
 			r.Len, r.Members = -1, in.dropExpiredFields(r.Key, r.Members)
-		} else if r.Type == kv.TypeJSON {
-			r.Members = dump.CanonicalizeDocument(r.Key, r.Members)
-		} else if r.Type == kv.TypeStream && in.dropsProducers {
+		} else if normalize := dump.CommandsOf(r.Type).Normalize; normalize != nil {
+			r.Members = normalize(r.Key, r.Members)
+		} else if dump.FormOf(r.Type) == dump.Rows && in.dropsProducers {
 			r.Members = dump.DropProducers(r.Members)
-		} else if r.Type == kv.TypeBloom {
-			r.Members = rdb.Rechunk(r.Key, r.Members, rdb.SparseChunks)
 		}
 		return visit(r)
 	})
@@ -80,7 +76,7 @@ func (in *input) forEachRecord(ctx context.Context, visit func(*dump.Record) err
 }
 
 func (in *input) skipsType(t kv.Type) bool {
-	return t != kv.TypeString && in.StringsOnly || t == kv.TypeJSON && in.skipsDocuments || t == kv.TypeBloom && in.skipsBloom
+	return t != kv.TypeString && in.StringsOnly || in.skips[t]
 }
 
 // dropExpiredFields leaves out the fields of a hash that have expired.

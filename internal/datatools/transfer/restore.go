@@ -121,10 +121,7 @@ func (r *restoration) check(ctx context.Context) (err error) {
 		return err
 	}
 	if r.SkipUnsupported {
-		if err := r.withConn(ctx, r.skipHiddenDocuments); err != nil {
-			return err
-		}
-		if err := r.withConn(ctx, r.skipHiddenFilters); err != nil {
+		if err := r.withConn(ctx, r.skipMissingModules); err != nil {
 			return err
 		}
 	}
@@ -208,7 +205,7 @@ func (r *restoration) write(ctx context.Context) error {
 		collections.buffer.LimitMemory(r.WindowBytes)
 	}
 	var sent int64
-	for current := range stages {
+	for current := range dump.Stages {
 		if !r.content.hasStage[current] {
 			continue
 		}

@@ -127,7 +127,7 @@ func (r *restoration) findSurvivor(k sourceKey) (*dump.Record, error) {
 // skipKey takes a key out of the restore. The length of a queue does not show whether it has lost jobs, and
 // neither does its absence: workers may have emptied one that was deleted and created again.
 func (r *restoration) skipKey(k sourceKey, o outcome, shortfall int64) {
-	isQueue := chooseStage(k.kind) == stageQueues
+	isQueue := chooseStage(k.kind) == dump.StageQueues
 	hasShrunk := o == outcomeKept && shortfall > 0
 	isOtherKey := o == outcomeKept && r.ToDB != nil // than the one that may have survived
 	isUnmerged := (isQueue || hasShrunk) && (isOtherKey || !r.survivedWhole(k))

@@ -84,7 +84,7 @@ func (l *ledger) settle(e entry, o outcome) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	// The earlier attempt has most likely created the key. For a queue, a client's push is likely too.
-	if o == outcomeKept && l.resent.has(e.number) && chooseStage(e.kind) != stageQueues {
+	if o == outcomeKept && l.resent.has(e.number) && chooseStage(e.kind) != dump.StageQueues {
 		o = outcomeWritten
 	}
 	if o == outcomeKept && dump.ShapeOf(e.kind) != dump.Whole {

@@ -46,14 +46,11 @@ func (r *restoration) checkLimits(ctx context.Context, c *respclient.Conn) error
 		}
 		r.in.dropsProducers = probed.IsUnknownCommand()
 	}
-	if has.largestDocument.bytes > 0 {
-		if err := r.checkDocuments(c, has.largestDocument.key); err != nil {
-			return err
-		}
-	}
-	if has.largestChunk.bytes > 0 {
-		if err := checkFilters(c, has.largestChunk.key); err != nil {
-			return err
+	for _, t := range dump.ListModuleTypes() {
+		if example := has.largestOfType[t]; example.bytes > 0 {
+			if err := r.checkModule(c, dump.CommandsOf(t), example.key); err != nil {
+				return err
+			}
 		}
 	}
 	if err := r.checkExisting(ctx, c); err != nil {
@@ -162,54 +159,6 @@ func checkCollections(c *respclient.Conn) error {
 		}
 	}
 	return err
-}
-
-// findDocuments reports whether the store offers JSON to the restore, which it does despite --json-commands=false.
-func (r *restoration) findDocuments(c *respclient.Conn) (offered bool, err error) {
-	reply, err := c.Ask("JSON.SET")
-	if err != nil || !reply.IsUnknownCommand() {
-		return err == nil, err
-	}
-	offered, err = c.RevealDocuments()
-	r.to.anySize = r.to.anySize || offered
-	return offered, err
-}
-
-// skipHiddenDocuments makes documents count as unsupported if the store lacks JSON.
-func (r *restoration) skipHiddenDocuments(c *respclient.Conn) error {
-	offered, err := r.findDocuments(c)
-	r.in.skipsDocuments = !offered
-	return err
-}
-
-// checkDocuments fails if the store or the user lacks JSON.SET. The probe's text is invalid, so it has no effect.
-func (r *restoration) checkDocuments(c *respclient.Conn, key []byte) error {
-	offered, err := r.findDocuments(c)
-	if err != nil {
-		return err
-	}
-	if !offered {
-		return fmt.Errorf("the file has JSON documents, such as %.60q, and %s", key, adviseOnDocuments(c))
-	}
-	reply, err := c.Ask("JSON.SET", string(key), "$", "")
-	if reply.HasCode("NOPERM") {
-		return fmt.Errorf("the file has JSON documents, for which the user needs +json.set: %w", reply.Err())
-	}
-	return err
-}
-
-// isOtherServer reports whether the server lacks DS, which only a store has.
-func isOtherServer(c *respclient.Conn) bool {
-	reply, _ := c.Ask("DS")
-	return reply.IsUnknownCommand()
-}
-
-// adviseOnDocuments names the remedies for a server without JSON.
-func adviseOnDocuments(c *respclient.Conn) string {
-	if isOtherServer(c) {
-		return "the server does not offer JSON: that needs Redis 8 or a JSON module. --skip-unsupported leaves them out"
-	}
-	return dump.DocumentAdvice
 }
 
 // checkCreation fails if --missing can't create collections. Any other restore then relies on checkExisting

@@ -32,27 +32,7 @@ type Policy struct {
 	FindSurvivor func(db int, key string) (*dump.Record, error)
 }
 
-// stage is a pass over the source. All writes of one stage are acknowledged before the next begins, because a
-// worker takes a job's ID from a queue at once, and then needs the keys that describe the job.
-type stage int
-
-const (
-	stageValues stage = iota // strings, hashes and documents
-	stageSets                // which can describe a job or hold IDs
-	stageQueues              // lists, sorted sets and streams
-	stages
-)
-
-func chooseStage(t kv.Type) stage {
-	switch t {
-	case kv.TypeList, kv.TypeSortedSet, kv.TypeStream:
-		return stageQueues
-	case kv.TypeSet:
-		return stageSets
-	default:
-		return stageValues
-	}
-}
+func chooseStage(t kv.Type) dump.Stage { return dump.CommandsOf(t).Stage }
 
 // isPartial reports whether the restore adds keys beside the store's others.
 func (r *restoration) isPartial() bool { return r.Filter.IsSet() || r.ToDB != nil }

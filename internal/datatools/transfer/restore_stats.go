@@ -9,7 +9,6 @@ import (
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/datatools/staging"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/kv/rdb"
 )
 
 // fileStats summarizes a file, for comparison with the store's limits.
@@ -20,14 +19,14 @@ type fileStats struct {
 	bytes                        int64 // of keys and values that have not expired, as maxmemory counts them
 	lastDB                       int
 	longestKey                   []byte
-	largestString, largestMember sizeRecord // a member counts with the longer of its name and value
-	largestDocument              sizeRecord
-	largestChunk                 sizeRecord // of a Bloom filter
+	largestString, largestMember sizeRecord           // a member counts with the longer of its name and value
+	largestDocument              sizeRecord           // or other value that has one member
+	largestOfType                [kv.Types]sizeRecord // the largest member, whose key is the example in messages
 	// largestCollection is in bytes; 0 = there is none. A collection is stored beside the key that it
 	// replaces until it is complete.
 	largestCollection int64
 
-	hasStage [stages]bool
+	hasStage [dump.Stages]bool
 	// For a format that may repeat keys, latest has the last record of each key for which the order of the
 	// writes does not ensure that this one wins. superseded has the earlier records.
 	latest     map[keyDigest]int64
@@ -75,9 +74,9 @@ type recordSize struct {
 	largestMember int64  // bytes
 }
 
-// countsAsMember is false for the rows of a stream that are not entries, and for the chunks of a Bloom filter.
+// countsAsMember is false for chunks, and for the members that a type's length leaves out.
 func countsAsMember(t kv.Type, m *dump.Member) bool {
-	return t != kv.TypeBloom && (t != kv.TypeStream || m.Row.Kind() == rdb.RowEntry)
+	return dump.ShapeOf(t) != dump.Chunked && dump.CommandsOf(t).Count(m) > 0
 }
 
 // hashMember identifies a member, whatever its score or its value in a hash.
@@ -104,19 +103,11 @@ func (r *restoration) measureRecord(record *dump.Record) (recordSize, error) {
 	err := record.Members(func(m *dump.Member) error {
 		size.live = !expired
 		size.bytes += staging.StoredBytes(record.Type, m)
-		if record.Type == kv.TypeBloom {
-			size.members += rdb.CountFilterItems(m)
+		size.members += dump.CommandsOf(record.Type).Count(m)
+		if r.FindSurvivor != nil && countsAsMember(record.Type, m) {
+			size.digest += hashMember(m)
 		}
-		if countsAsMember(record.Type, m) {
-			size.members++
-			if r.FindSurvivor != nil {
-				size.digest += hashMember(m)
-			}
-		}
-		size.largestMember = max(size.largestMember, int64(len(m.Name)), int64(len(m.Value)))
-		for _, word := range m.Row {
-			size.largestMember = max(size.largestMember, int64(len(word)))
-		}
+		size.largestMember = max(size.largestMember, m.LongestWord())
 		return nil
 	})
 	return size, err
@@ -151,14 +142,13 @@ func (r *restoration) countRecord(record *dump.Record) error {
 	c.addSize(size)
 	c.lastDB = max(c.lastDB, record.DB)
 	c.hasStage[chooseStage(record.Type)] = true
-	switch {
+	c.largestOfType[record.Type].add(record.Key, size.largestMember)
+	switch shape := dump.ShapeOf(record.Type); {
 	case r.isFlatString(record):
 		c.largestString.add(record.Key, record.Size)
-	case record.Type == kv.TypeJSON:
+	case shape == dump.Whole:
 		c.largestDocument.add(record.Key, size.largestMember)
-	case record.Type == kv.TypeBloom:
-		c.largestChunk.add(record.Key, size.largestMember)
-	default:
+	case shape != dump.Chunked:
 		c.largestMember.add(record.Key, size.largestMember)
 	}
 	if !r.isFlatString(record) {
@@ -179,17 +169,17 @@ func (c *fileStats) trackRepetition(record *dump.Record, mode Mode) {
 	earlier, isRepeated := c.latest[name]
 	if isRepeated {
 		c.superseded.add(earlier)
-		c.hasStage[stageValues] = true
+		c.hasStage[dump.StageValues] = true
 	}
-	if mode == KeepExisting || chooseStage(record.Type) != stageValues {
+	if mode == KeepExisting || chooseStage(record.Type) != dump.StageValues {
 		c.latest[name] = c.records
 	}
 }
 
 // findStage returns the stage that writes a record. A superseded record must precede its successor.
-func (c *fileStats) findStage(number int64, t kv.Type) stage {
+func (c *fileStats) findStage(number int64, t kv.Type) dump.Stage {
 	if c.superseded.has(number) {
-		return stageValues
+		return dump.StageValues
 	}
 	return chooseStage(t)
 }

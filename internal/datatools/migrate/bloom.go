@@ -13,14 +13,16 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
 
-// This file reads and fingerprints the Bloom filters of either side, and translates their commands.
+// This file reads the Bloom filters of either side, and translates their commands.
 
-var (
-	// hiddenFilterReason leaves a filter out of a store whose format level has none.
-	hiddenFilterReason = typeReason + kv.TypeBloom.String() + " (" + dump.BloomAdvice + ")"
-	// invalidFilterReason leaves out a filter whose header the store would refuse.
-	invalidFilterReason = typeReason + kv.TypeBloom.String() + " with unsupported options (Bloom filter of an early RedisBloom)"
-)
+func init() {
+	readers[kv.TypeBloom] = reader{
+		info: "BF.INFO", measure: (*record).measureFilter, scan: (*node).scanFilter,
+		invalid: rdb.ErrInvalidFilter,
+		invalidReason: typeReason + kv.TypeBloom.String() +
+			" with unsupported options (Bloom filter of an early RedisBloom)",
+	}
+}
 
 // measureFilter takes the reply to BF.INFO. Unlike the store's MEMORY USAGE, its size includes the zeros, which
 // DUMP returns too.
@@ -29,23 +31,9 @@ func (r *record) measureFilter(info respcodec.Reply) {
 	r.large = r.size == 0 || r.size > sliceBytes
 }
 
-// decodeFilter is like decodeStream, for a small filter.
-func (n *node) decodeFilter(r *record, payload respcodec.Reply) dump.Members {
-	var chunks dump.MemberList
-	value, err := rdb.DecodePayload([]byte(payload.Text), respcodec.MaxBulkBytes, func(int) {})
-	if err != nil || value.Type != kv.TypeBloom || value.Members(chunks.Add) != nil {
-		chunks = nil
-		err = n.readSlices(r, sliceMembers, chunks.Add)
-	}
-	if err != nil {
-		return func(func(*dump.Member) error) error { return err }
-	}
-	return chunks.Members
-}
-
 // scanFilter reads a filter with BF.SCANDUMP. The chunks are not of one moment, but they have all items that the
 // header counts. Layers that are added meanwhile are left out.
-func (n *node) scanFilter(r *record, visit func(*dump.Member) error) error {
+func (n *node) scanFilter(r *record, _ int, visit func(*dump.Member) error) error {
 	_, header, err := n.readChunk(r, 0)
 	if err != nil {
 		return err

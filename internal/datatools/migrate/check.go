@@ -190,7 +190,12 @@ func (s *storeFacts) read(c *respclient.Conn) (err error) {
 	p := new(respclient.Pipeline).Add("CONFIG", "GET", "proto-max-bulk-len")
 	p.Add("DIGEST", "k").Add("DS", "HELP").Add("LLEN", "k").Add("HPEXPIRETIME", "k", "FIELDS", "1", "f")
 	p.Add("EVAL", "return redis.call('DS', 'STAMP', KEYS[1], 'DETAILS')", "1", "k")
-	replies, err := c.Do(p.Add("JSON.SET").Add(dump.LoadChunk).Add(dump.ProducersProbe))
+	p.Add(dump.ProducersProbe)
+	modules := dump.ListModuleTypes()
+	for _, t := range modules {
+		p.Add(dump.CommandsOf(t).ProbeSupport()...)
+	}
+	replies, err := c.Do(p)
 	if err != nil {
 		return err
 	}
@@ -205,9 +210,10 @@ func (s *storeFacts) read(c *respclient.Conn) (err error) {
 	}
 	s.stringsOnly = replies[3].IsUnknownCommand()
 	s.fieldExpiry, s.stamps = !replies[4].HasCode("ERR"), !replies[5].IsError()
-	s.lacksDocuments = replies[6].IsUnknownCommand()
-	s.lacksBloom = replies[7].IsUnknownCommand()
-	s.lacksProducers = replies[8].IsUnknownCommand()
+	s.lacksProducers = replies[6].IsUnknownCommand()
+	for i, t := range modules {
+		s.lacks[t] = replies[7+i].IsUnknownCommand()
+	}
 	if !s.reservesKey { // a later connection may have sent DS ANYSIZE
 		if s.reservesKey, err = c.ProbeReservedKey(); err != nil {
 			return err
@@ -218,19 +224,21 @@ func (s *storeFacts) read(c *respclient.Conn) (err error) {
 	}
 	s.maxValue = cmp.Or(s.strings.MaxValue, s.maxValue)
 	s.databases, _, err = c.CountDatabases()
-	if err == nil && s.lacksDocuments {
-		return s.revealDocuments(c)
+	for _, t := range modules {
+		if err == nil && s.lacks[t] && dump.CommandsOf(t).Module.MayBeHidden {
+			err = s.reveal(c, t)
+		}
 	}
 	return err
 }
 
-// revealDocuments lets a store with --json-commands=false accept documents.
-func (s *storeFacts) revealDocuments(c *respclient.Conn) error {
-	offered, err := c.Reveal([]string{"JSON.SET"})
+// reveal lets a store accept a type that a setting hides, such as --json-commands=false.
+func (s *storeFacts) reveal(c *respclient.Conn, t kv.Type) error {
+	offered, err := c.Reveal(dump.CommandsOf(t).ProbeSupport())
 	if !offered {
 		return err
 	}
-	s.lacksDocuments = false
+	s.lacks[t] = false
 	return s.raiseLimits(c)
 }
 

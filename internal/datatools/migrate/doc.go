@@ -47,7 +47,7 @@
 //   - ledger.go decides what happens to a key; it does no I/O
 //   - copy.go runs the phases, and replicator.go does the work for one primary
 //   - source.go and cluster.go connect to the source and notice unreported changes
-//   - values.go, collections.go, streams.go and bloom.go read and fingerprint a value
+//   - values.go and collections.go read and fingerprint a value; readers.go has what differs between the types
 //   - target.go writes to the store
 //
 // Rejected: keyspace notifications, which need CONFIG SET; DUMP of a large key, which blocks a Redis for as

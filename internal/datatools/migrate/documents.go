@@ -13,14 +13,20 @@ import (
 // This file has the rules for JSON documents. A document is read with one command at any size, and compared
 // by its canonical text.
 
-// hiddenDocumentReason leaves a document out of a store that lacks the JSON commands.
-var hiddenDocumentReason = typeReason + kv.TypeJSON.String() + " (" + dump.DocumentAdvice + ")"
+func init() {
+	readers[kv.TypeJSON] = reader{
+		decode: (*node).decodeDocument, invalid: dump.ErrInvalidDocument, invalidReason: documentReason,
+	}
+}
+
+// lacksDocuments reports whether the store refuses the JSON commands.
+func (s *storeFacts) lacksDocuments() bool { return s.lacks[kv.TypeJSON] }
 
 // modulePayload begins the payload of DUMP for a document, and for the value of any other module.
 const modulePayload = "\x07"
 
 // isDocumentCommand takes a name in upper case.
-func isDocumentCommand(name string) bool { return strings.HasPrefix(name, "JSON.") }
+func isDocumentCommand(name string) bool { return strings.HasPrefix(name, dump.DocumentPrefix) }
 
 // decodeDocument returns the canonical text in a reply to JSON.GET as one member.
 func (n *node) decodeDocument(r *record, reply respcodec.Reply) dump.Members {

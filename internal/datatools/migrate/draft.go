@@ -133,7 +133,8 @@ func (d *draft) planWrite(o *operation, origin int) {
 // isNeverCopied reports whether an operation is on a key that the cutover will leave out too, so that it
 // need not wait for such writes to end. By convention, the commands of modules have a dot in their names.
 func isNeverCopied(o *operation, obstacle string) bool {
-	ofOtherModule := strings.Contains(o.words[0], ".") && !isDocumentCommand(o.words[0]) && !dump.IsBloomCommand(o.words[0])
+	_, ofKnownModule := dump.FindModuleType(o.words[0])
+	ofOtherModule := strings.Contains(o.words[0], ".") && !ofKnownModule
 	return strings.HasPrefix(obstacle, typeReason) || obstacle == databaseReason || obstacle == keyReason ||
 		obstacle != "" && ofOtherModule
 }

@@ -338,13 +338,10 @@ func (s *storeFacts) refusalOf(o *operation) string {
 	if s.lacksStreamCommand(o.words[0]) {
 		return dependentReason // the stream is read again
 	}
-	if s.lacksDocuments && isDocumentCommand(o.words[0]) {
-		return hiddenDocumentReason
+	if t, ofModule := dump.FindModuleType(o.words[0]); ofModule && s.lacks[t] {
+		return s.refusalOfType(t)
 	}
-	if s.lacksBloom && dump.IsBloomCommand(o.words[0]) {
-		return hiddenFilterReason
-	}
-	if (s.lacksDocuments || s.lacksBloom) && o.words[0] == "RESTORE" && strings.HasPrefix(o.words[3], modulePayload) {
+	if o.words[0] == "RESTORE" && slices.Contains(s.lacks[:], true) && strings.HasPrefix(o.words[3], modulePayload) {
 		return dependentReason // reading the key shows its type
 	}
 	for _, k := range slices.Concat(o.writes, o.reads) {

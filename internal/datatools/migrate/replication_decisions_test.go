@@ -195,7 +195,7 @@ func TestKeyThatAClientChangesBackIsNotReadAgain(t *testing.T) {
 }
 
 func TestStoreWithoutFiltersNamesTheRemedy(t *testing.T) {
-	store := storeFacts{lacksBloom: true, databases: 1, maxKey: 10, maxValue: 100}
+	store := storeFacts{lacks: [kv.Types]bool{kv.TypeBloom: true}, databases: 1, maxKey: 10, maxValue: 100}
 	added := translator{}.translate([]string{"BF.ADD", "k", "x"})[0]
 	for _, reason := range []string{store.refusalOf(&added), store.refusalOfType(kv.TypeBloom)} {
 		if !strings.HasPrefix(reason, typeReason) || !strings.Contains(reason, "dsctl upgrade-format") {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
-	"github.com/distributedstorage/ds/internal/kv"
 )
 
 // replicator copies the keys of one primary.
@@ -46,7 +45,8 @@ func (r *replicator) copyKeys(db int, keys []string) error {
 		}
 		r.used[db] = true
 		for i := range records {
-			if k := (keyRef{db, records[i].key}); records[i].Type == kv.TypeStream && records[i].state.present {
+			k := keyRef{db, records[i].key}
+			if readers[records[i].Type].changesSilently && records[i].state.present {
 				r.streams[k] = struct{}{}
 			} else {
 				delete(r.streams, k)

@@ -13,21 +13,13 @@ import (
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
 
-// This file reads and fingerprints the stream of a live server, on either side, as rows (see rdb.Row).
+// This file reads the stream of a live server, on either side, as rows (see rdb.Row).
 
-// decodeStream returns the rows of a small stream from the reply to DUMP, which unlike the other commands can
-// be pipelined. If the server refuses DUMP, or has a newer format, it reads the stream in slices.
-func (n *node) decodeStream(r *record, payload respcodec.Reply) dump.Members {
-	var rows dump.MemberList
-	value, err := rdb.DecodePayload([]byte(payload.Text), respcodec.MaxBulkBytes, func(int) {})
-	if err != nil || value.Type != kv.TypeStream || value.Members(rows.Add) != nil {
-		rows = nil
-		err = n.readStream(r, sliceMembers, rows.Add)
+func init() {
+	readers[kv.TypeStream] = reader{
+		scan: (*node).readStream, prefersScan: true, readForCopy: (*node).readWithPairs,
+		changesSilently: true, // in its consumer groups
 	}
-	if err != nil {
-		return func(func(*dump.Member) error) error { return err }
-	}
-	return rows.Members
 }
 
 // lacksStreamCommand reports whether the store's format level is too low for a command on streams.
@@ -66,7 +58,7 @@ func (n *node) readWithPairs(r *record, size int64, slice int, visit func(*dump.
 	if err != nil {
 		return err
 	}
-	return n.decodeStream(r, payload)(visit)
+	return n.decodePayload(r, payload)(visit)
 }
 
 // streamReader reads a stream in slices, without its pairs. The slices are not of one moment, but they form a valid stream.

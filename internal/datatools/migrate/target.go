@@ -346,9 +346,8 @@ func (t *target) stage(r *record) (*staging.Load, error) {
 
 // storeFacts are the limits of the store, and its state before the copy.
 type storeFacts struct {
-	lacksDocuments bool // it refuses the JSON commands
-	lacksProducers bool // it refuses XCFGSET, XIDMPRECORD and XNACK
-	lacksBloom     bool // it refuses the commands of Bloom filters
+	lacks          [kv.Types]bool // it refuses the commands of the type's dump.Module
+	lacksProducers bool           // it refuses XCFGSET, XIDMPRECORD and XNACK
 
 	strings     respclient.StringLimits
 	databases   int

@@ -73,10 +73,8 @@ func (s *storeFacts) refusalOfType(t kv.Type) string {
 	switch {
 	case t != kv.TypeString && s.stringsOnly:
 		return typeReason + t.String()
-	case t == kv.TypeJSON && s.lacksDocuments:
-		return hiddenDocumentReason
-	case t == kv.TypeBloom && s.lacksBloom:
-		return hiddenFilterReason
+	case s.lacks[t]:
+		return typeReason + t.String() + " (" + dump.CommandsOf(t).Module.Advice + ")"
 	}
 	return ""
 }

@@ -16,6 +16,7 @@ var rules = []struct {
 	{"Purity", purity},
 	{"MapOrder", mapOrder},
 	{"ForeignWrites", foreignWrites},
+	{"ForeignTypeNames", foreignTypeNames},
 	{"PackageDocs", packageDocs},
 	{"Sizes", sizes},
 	{"Sleeps", sleeps},

@@ -50,6 +50,11 @@ var planted = []struct {
 	{"slice range", mapOrder, "internal/coord/a.go", "package coord\nfunc f(m []int) { for range m {} }", ""},
 	{"map range elsewhere", mapOrder, "internal/router/a.go", "package router\nfunc f(m map[int]int) { for range m {} }", ""},
 
+	{"type in a generic file", foreignTypeNames, "internal/datatools/dump/json_reader.go", "package dump\nvar _ = kv.TypeJSON", "kv.TypeJSON outside document*.go"},
+	{"new type in a generic file", foreignTypeNames, "internal/kv/rdb/a.go", "package rdb\nvar _ = kv.TypeCuckoo", "outside cuckoo*.go"},
+	{"type in its own file", foreignTypeNames, "internal/kv/rdb/cuckoo_reader.go", "package rdb\nvar _ = kv.TypeCuckoo", ""},
+	{"basic type", foreignTypeNames, "internal/kv/rdb/a.go", "package rdb\nvar _ kv.Type = kv.TypeSortedSet", ""},
+
 	{"no doc.go", packageDocs, "internal/kv/a.go", "// Package kv defines keys.\npackage kv", "no doc.go"},
 	{"no comment", packageDocs, "internal/kv/doc.go", "package kv", "no doc.go"},
 	{"no package name", packageDocs, "internal/kv/doc.go", "// Keys.\npackage kv", "must begin with \"Package kv "},

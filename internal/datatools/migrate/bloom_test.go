@@ -41,7 +41,7 @@ func TestFiltersAreCopied(t *testing.T) {
 func TestReplicatedFiltersHaveTheDefaultsOfTheSource(t *testing.T) {
 	t.Parallel()
 	source, store := startBloomPrimary(t), startStore(t, embed.RouterConfig{})
-	source.filterSettings = "return {'bf-initial-size', '7', 'bf-error-rate', '0.001', 'bf-expansion-factor', '3'}"
+	source.FilterSettings = "return {'bf-initial-size', '7', 'bf-error-rate', '0.001', 'bf-expansion-factor', '3'}"
 	m := newMigration(t, source.proxyAddr, store.addr, replicating).start().awaitSync()
 	source.write("BF.INSERT added CAPACITY 7 ERROR 0.001 EXPANSION 3 ITEMS a", "BF.ADD added a")
 	source.write("BF.INSERT inserted CAPACITY 9 ERROR 0.001 EXPANSION 3 ITEMS error", "BF.INSERT inserted capacity 9 ITEMS error")
@@ -69,7 +69,7 @@ func TestReplicatedCommandsOfUnsupportedTypesAreNamed(t *testing.T) {
 	t.Parallel()
 	source, store := startModulePrimary(t, ""), startStore(t, embed.RouterConfig{})
 	source.takeSnapshot()
-	source.types = map[string]string{"series": "TSDB-TYPE", "seen": "bloomfltr"}
+	source.Types = map[string]string{"series": "TSDB-TYPE", "seen": "bloomfltr"}
 	m := newMigration(t, source.proxyAddr, store.addr, replicating).start().awaitSync()
 	source.write("RPUSH series x", "TS.ADD series 1 2")
 	source.write("RPUSH seen x", "BF.INSERT seen CAPACITY 100 ERROR 0.01 TIGHTENING 0.5 SEED s ITEMS a")

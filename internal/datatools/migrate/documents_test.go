@@ -1,58 +1,43 @@
 package migrate_test
 
 import (
-	"bytes"
-	"fmt"
-	"io"
-	"net"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/distributedstorage/ds/embed"
-	"github.com/distributedstorage/ds/internal/datatools/aof"
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/rdb"
+	"github.com/distributedstorage/ds/internal/test/fakeprimary"
 	"github.com/distributedstorage/ds/internal/test/require"
-	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
 
-// modulePrimary stands in for a Redis with modules, which Debian lacks. It is a proxy for a store, and adds a
-// replication stream that the test writes.
+// modulePrimary stands in for a Redis with modules, which Debian lacks.
 type modulePrimary struct {
 	*server
+	*fakeprimary.Primary
 	proxyAddr string
-	extraInfo string
-	snapshot  bytes.Buffer
-
-	filterSettings string            // a script that gives the reply to CONFIG GET bf-*
-	types          map[string]string // the reply to TYPE for some keys
-
-	mu      sync.Mutex
-	replica net.Conn
-	offset  int
 }
 
 // startJSONPrimary starts with the document "doc".
 func startJSONPrimary(t *testing.T, extraInfo, text string) *modulePrimary {
 	p := startModulePrimary(t, extraInfo)
 	p.do(0, "JSON.SET doc $ %s", text)
-	w := dump.NewRDB(&p.snapshot, rdb.Redis50, "")
+	w := dump.NewRDB(&p.Snapshot, rdb.Redis50, "")
 	require.NoError(t, w.Write(&dump.Record{Key: []byte("doc"), Type: kv.TypeJSON, Members: rdb.OneMember([]byte(text))}))
 	require.NoError(t, w.Close())
 	return p
 }
 
 func startModulePrimary(t *testing.T, extraInfo string) *modulePrimary {
-	p := &modulePrimary{server: startStore(t, embed.RouterConfig{}), extraInfo: extraInfo, offset: 1}
-	p.proxyAddr = require.Serve(t, require.Listen(t), p.serve)
-	return p
+	store := startStore(t, embed.RouterConfig{})
+	proxy := fakeprimary.Start(t, store.addr, extraInfo)
+	return &modulePrimary{server: store, Primary: proxy, proxyAddr: proxy.Addr()}
 }
 
 // takeSnapshot makes the current state of some keys the start of the replication stream.
 func (p *modulePrimary) takeSnapshot(keys ...string) {
-	w := dump.NewRDB(&p.snapshot, rdb.Redis50, "")
+	w := dump.NewRDB(&p.Snapshot, rdb.Redis50, "")
 	for _, key := range keys {
 		r, err := rdb.DecodePayload([]byte(p.do(0, "DUMP %s", key)), rdb.MaxStringBytes, func(int) {})
 		require.NoError(p.t, err)
@@ -62,61 +47,10 @@ func (p *modulePrimary) takeSnapshot(keys ...string) {
 	require.NoError(p.t, w.Close())
 }
 
-func (p *modulePrimary) serve(client net.Conn) {
-	store, err := net.Dial("tcp", p.addr)
-	if err != nil {
-		return
-	}
-	defer store.Close()
-	go func() { _, _ = io.Copy(client, store) }()
-	for in := aof.NewReader(client); ; {
-		commands, err := in.Next()
-		if err != nil {
-			return
-		}
-		_, _ = store.Write(p.intercept(client, commands[0]))
-	}
-}
-
-// intercept returns the command for the store.
-func (p *modulePrimary) intercept(client net.Conn, words []string) []byte {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	switch {
-	case client == p.replica:
-		return nil
-	case words[0] == "PSYNC" && len(words) > 1:
-		p.replica = client
-		fmt.Fprintf(client, "+FULLRESYNC id %d\r\n$%d\r\n%s", p.offset, p.snapshot.Len(), &p.snapshot)
-		return nil
-	case words[0] == "PSYNC":
-		words = []string{"ECHO", "wrong number of arguments"}
-	case words[0] == "DS": // Redis has no snapshots
-		words = []string{"NOSUCHCOMMAND"}
-	case words[0] == "CONFIG" && words[len(words)-1] == "bf-*" && p.filterSettings != "":
-		words = []string{"EVAL", p.filterSettings, "0"}
-	case words[0] == "TYPE" && p.types[words[1]] != "":
-		words = []string{"ECHO", p.types[words[1]]}
-	case words[0] == "REPLCONF":
-		words = []string{"PING"}
-	case words[0] == "INFO":
-		const info = "redis_version:7.2.4\nrole:master\nmaster_replid:id\nmaster_repl_offset:%d\n%s"
-		words = []string{"ECHO", fmt.Sprintf(info, p.offset, p.extraInfo)}
-	}
-	return respcodec.AppendCommand(nil, words...)
-}
-
 // write runs a command, and replicates another one.
 func (p *modulePrimary) write(command, replicated string) {
 	p.do(0, "%s", command)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.replica == nil { // the copy scans
-		return
-	}
-	n, err := p.replica.Write(respcodec.AppendCommand(nil, strings.Fields(replicated)...))
-	require.NoError(p.t, err)
-	p.offset += n
+	p.Replicate(strings.Fields(replicated)...)
 }
 
 func TestLastMemberIsDeletedAsInTheSource(t *testing.T) {

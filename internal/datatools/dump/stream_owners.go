@@ -20,6 +20,7 @@ type ownerJoin struct {
 	owned       int64
 	next        int // the index after the last match
 	inConsumers bool
+	hasNamed    bool // a pending row of the group has named its consumer
 	joined      Member
 	b           [pendingBytes]byte
 }
@@ -47,7 +48,7 @@ func (j *ownerJoin) endGroup() error {
 		return errUnowned
 	}
 	j.pending.reset()
-	j.owned, j.next, j.inConsumers = 0, 0, false
+	j.owned, j.next, j.inConsumers, j.hasNamed = 0, 0, false, false
 	return nil
 }
 
@@ -64,9 +65,13 @@ func (j *ownerJoin) add(m *Member) (*Member, error) {
 			_, err := j.pending.Write(e.AppendUint64(e.AppendUint64(row.ID(2).AppendRaw(j.b[:0]), uint64(row.Number(4))), uint64(row.Number(5))))
 			return nil, err
 		}
+		j.hasNamed = true
 	case rdb.RowOwned:
 		if j.pending.size() == 0 {
 			return nil, nil // the pending rows have named their consumers
+		}
+		if j.hasNamed && len(row[2]) > 0 {
+			return nil, nil // only released entries are waiting, whose consumer is ""
 		}
 		if j.owned++; !j.find(row.ID(3)) {
 			return nil, errors.Join(j.pending.err, errors.New("a consumer of a stream has an entry that is not pending"))

@@ -163,6 +163,14 @@ func TestMemoryOfALargeStream(t *testing.T) {
 	}
 }
 
+// A store names the consumer in each pending row, and that of a released entry is "".
+func TestJoinOwnersOfReleasedAndDeliveredEntries(t *testing.T) {
+	const given = "group g 2-0 2 2 2,pending g 1-0 c 5 1,pending g 2-0  0 1," +
+		"consumer g  0 0 1,owned g  2-0,consumer g c 5 5 1,owned g c 1-0"
+	const want = "group g 2-0 2 2 2,pending g 1-0 c 5 1,consumer g  0 0 1,pending g 2-0  0 1,consumer g c 5 5 1"
+	require.Equal(t, joinRows(t, joinOwners(streamOf(strings.Split(given, ",")...).Members)), want)
+}
+
 func TestFieldExpiryAndLibrariesInEveryFormat(t *testing.T) {
 	const library = "#!lua name=a\n\xff"
 	for _, begin := range []func(io.Writer) Writer{newRDB, NewJSON} {

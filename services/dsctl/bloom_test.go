@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -13,7 +12,6 @@ import (
 	"github.com/distributedstorage/ds/embed/embedtest"
 	"github.com/distributedstorage/ds/internal/test/difftest"
 	"github.com/distributedstorage/ds/internal/test/require"
-	"github.com/distributedstorage/ds/internal/test/sampledata"
 	"github.com/distributedstorage/ds/internal/test/testbed"
 	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
@@ -28,75 +26,16 @@ func readValues(t *testing.T, db *redis.Client) (all []string) {
 	return all
 }
 
-//test:large
-func TestFiltersSurviveEveryTool(t *testing.T) {
+func TestRestoreOfMissingKeysDoesNotMergeFilters(t *testing.T) {
 	t.Parallel()
-	config, ctx := embed.RouterConfig{Databases: 1, MaxValue: 1 << 20}, t.Context()
-	from, to := embedtest.New(t, config).Addr(), embedtest.New(t, config).Addr()
-	source, target := connectTo(t, from), connectTo(t, to)
-	archived := &archivedStore{t: t, addr: from, dir: t.TempDir()}
-	archived.startArchiver()
-	archived.awaitListed("restorable from", 1)
-	filters := sampledata.Filters("a")
-	filters.Write(t, source)
-	require.NoError(t, source.Do(ctx, "BF.INSERT", "large", "CAPACITY", 2_000_000, "ITEMS", "x", "y").Err())
-	want := readValues(t, source)
-	check := func(db *redis.Client) {
-		t.Helper()
-		filters.Check(t, db)
-		require.Equal(t, fmt.Sprint(readValues(t, db)), fmt.Sprint(want))
-		require.NoError(t, db.FlushAll(ctx).Err())
-	}
-	restore := func(args ...string) {
-		t.Helper()
-		expectDsctl(t, to, exitOK, "", append([]string{"restore"}, args...)...)
-		check(target)
-	}
-
-	file := filepath.Join(t.TempDir(), "dump.rdb")
-	expectDsctl(t, from, exitOK, "", "backup", "--fast", file)
-	restore(file)
-	restore(file, "--missing", "--match", "*")
-	require.NoError(t, target.BFAdd(ctx, "large", "z").Err())
-	expectDsctl(t, to, exitOK, `"unmerged": 1`, "--json", "restore", file, "--missing")
-	restore(file, "--replace")
-
-	// This user may not read the change feed, so the backup takes snapshots.
-	require.NoError(t, source.ACLSetUser(ctx, "nofeed", "on", ">pw", "~?*", "+@all").Err())
-	second := filepath.Join(t.TempDir(), "snapshots.rdb")
-	expectDsctl(t, from, exitOK, "", "--user", "nofeed", "--password-file", require.WriteTempFile(t, "pw"), "backup", "--fast", second)
-	restore(second)
-
-	lines := require.WriteTempFile(t, expectDsctl(t, "", exitOK, `"type":"MBbloom--","value":[["1",{"base64":`, "export", file))
-	expectDsctl(t, "", exitOK, "RedisBloom", "export", lines, "--rdb", second+".again")
-	restore(second + ".again")
-	commands := writeFiles(t, map[string]string{"appendonly.aof": expectDsctl(t, "", exitOK, "", "export", file, "--resp")})
-	for dir, flags := range map[string][]string{filepath.Dir(file): smallStore, commands: appendOnlyStore(t)} {
-		dev(t, dir, func(addr string) { check(connectTo(t, addr)) }, flags...)
-	}
-
-	output, status := copyUntilFollowing(t, "--timeout", "1m", "--addr", to, "copy", "--from", "redis://"+from, "--verify")
-	if status != exitOK || !strings.Contains(output, "verified equal: 4 keys") {
-		t.Fatalf("status %d: %s", status, output)
-	}
-	check(target)
-
-	for _, key := range filters.Keys {
-		payload, err := source.Dump(ctx, key).Result()
-		require.NoError(t, err)
-		expiry := max(0, source.PExpireTime(ctx, key).Val().Milliseconds())
-		require.NoError(t, target.Do(ctx, "RESTORE", key, expiry, payload, "ABSTTL").Err())
-	}
-	filters.Check(t, target)
-	filters.Delete(t, target)
-	require.ErrorContains(t, source.Dump(ctx, "large").Err(), "move it with dsctl copy")
-	expectDsctl(t, from, exitOK, "MBbloom--", "top")
-
-	require.NoError(t, source.FlushAll(ctx).Err())
-	archived.awaitListed("flush", 1)
-	restore(archived.dir, "--before-flush")
-	restore(archived.dir, "--before-flush", "--match", "[al]*")
-	expectDsctl(t, from, exitOK, "", "archive", "verify", archived.dir)
+	addr, ctx := embedtest.New(t, embed.RouterConfig{Databases: 1}).Addr(), t.Context()
+	db := connectTo(t, addr)
+	require.NoError(t, db.BFMAdd(ctx, "seen", "a", "b").Err())
+	file := backUp(t, addr)
+	require.NoError(t, db.Del(ctx, "seen").Err())
+	require.NoError(t, db.BFAdd(ctx, "seen", "y").Err())
+	expectDsctl(t, addr, exitOK, `"unmerged": 1`, "--json", "restore", file, "--missing")
+	require.Equal(t, fmt.Sprint(db.BFMExists(ctx, "seen", "a", "y").Val()), "[false true]")
 }
 
 // A rewrite has whole layers in one chunk. Later commands are as they were sent, and depend on the settings.

@@ -16,6 +16,11 @@ import (
 
 // copyUntilFollowing runs dsctl copy, and interrupts it once it tells the operator to switch.
 func copyUntilFollowing(t *testing.T, args ...string) (output string, status int) {
+	return copyAndFollow(t, func() {}, args...)
+}
+
+// copyAndFollow is like copyUntilFollowing, but calls write before the interrupt.
+func copyAndFollow(t *testing.T, write func(), args ...string) (output string, status int) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	var out bytes.Buffer
@@ -24,6 +29,7 @@ func copyUntilFollowing(t *testing.T, args ...string) (output string, status int
 	go func() { done <- run(ctx, args, &out, notes) }()
 	select {
 	case <-notes.passed:
+		write()
 		interrupt()
 		status = <-done
 	case status = <-done:

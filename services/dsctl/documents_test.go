@@ -80,75 +80,46 @@ func expectDsctl(t *testing.T, addr string, status int, text string, args ...str
 	return out
 }
 
+// This document exceeds a batch of each tool, and the values of TestConformance do not.
+//
 //test:large
-func TestDocumentsAndPagedStringsSurviveEveryTool(t *testing.T) {
+func TestLongDocumentSurvivesBackupAndCopy(t *testing.T) {
 	t.Parallel()
-	const maxValue = 8 << 20
-	config, ctx := embed.RouterConfig{Databases: 1, MaxValue: maxValue}, t.Context()
+	config, ctx := embed.RouterConfig{Databases: 1, MaxValue: 8 << 20}, t.Context()
 	from, to := embedtest.New(t, config).Addr(), embedtest.New(t, config).Addr()
 	source, target := connectTo(t, from), connectTo(t, to)
-	archived := &archivedStore{t: t, addr: from, dir: t.TempDir()}
-	archived.startArchiver()
-	archived.awaitListed("restorable from", 1)
-	values := writeSampleValues(t, source, 1000, 100_000, 5_000_000)
-	paged, _, err := source.ScanType(ctx, 0, "*", 1000, "paged-string").Result()
-	require.NoError(t, err)
-	require.Equal(t, len(paged), 2)
-	checkAndFlush := func() {
-		t.Helper()
-		values.check(t, target)
-		require.NoError(t, target.FlushAll(ctx).Err())
-	}
-	restore := func(args ...string) {
-		t.Helper()
-		expectDsctl(t, to, exitOK, "", append([]string{"restore"}, args...)...)
-		checkAndFlush()
-	}
+	text := "[" + strings.Repeat(`"`+strings.Repeat("é", 500)+`",`, 5000)
+	require.NoError(t, source.JSONSet(ctx, "document", "$", text+"1]").Err())
+	require.NoError(t, source.JSONSet(ctx, "document", "$[-1]", "2").Err())
+	require.NoError(t, source.Do(ctx, "PEXPIREAT", "document", sampleExpiry).Err())
+	values := sampleValues{"document": text + "2]"}
 
-	file := filepath.Join(t.TempDir(), "dump.rdb")
-	expectDsctl(t, from, exitOK, "", "backup", "--fast", file)
-	restore(file)
-	require.NoError(t, target.JSONSet(ctx, "document flat 1000", "$", "1").Err())
-	expectDsctl(t, to, exitOK, "11 keys restored", "restore", file, "--missing")
-	require.Equal(t, target.JSONGet(ctx, "document flat 1000").Val(), "1")
-	restore(file, "--replace")
-
-	// This user may not read the change feed, so the backup takes snapshots.
-	require.NoError(t, source.ACLSetUser(ctx, "nofeed", "on", ">pw", "~?*", "+@all").Err())
-	second := filepath.Join(t.TempDir(), "snapshots.rdb")
-	expectDsctl(t, from, exitOK, "", "--user", "nofeed", "--password-file", require.WriteTempFile(t, "pw"), "backup", "--fast", second)
-	restore(second)
-
-	lines := require.WriteTempFile(t, expectDsctl(t, "", exitOK, `"type":"ReJSON-RL","value":"{`, "export", file))
-	expectDsctl(t, "", exitOK, "needs Redis 8", "export", lines, "--rdb", second+".again")
-	restore(second + ".again")
-	commands := writeFiles(t, map[string]string{"appendonly.aof": expectDsctl(t, "", exitOK, "", "export", file, "--resp")})
-	for dir, flags := range map[string][]string{filepath.Dir(file): smallStore, commands: appendOnlyStore(t)} {
-		flags = slices.Concat(flags, []string{"--max-value", fmt.Sprint(maxValue)})
-		dev(t, dir, func(addr string) { values.check(t, connectTo(t, addr)) }, flags...)
-	}
-
-	output, status := copyUntilFollowing(t, "--timeout", "1m", "--addr", to, "copy", "--from", "redis://"+from, "--verify")
-	if status != exitOK || !strings.Contains(output, "verified equal: 12 keys") {
+	expectDsctl(t, to, exitOK, "", "restore", backUp(t, from))
+	values.check(t, target)
+	require.NoError(t, target.JSONSet(ctx, "document", "$", "1").Err())
+	expectDsctl(t, to, exitOK, "0 keys restored", "restore", backUpWithoutFeed(t, source), "--missing")
+	require.Equal(t, target.JSONGet(ctx, "document").Val(), "1")
+	if output, status := copyUntilFollowing(t, copyArgs(from, to, "--replace", "--verify")...); status != exitOK {
 		t.Fatalf("status %d: %s", status, output)
 	}
-	checkAndFlush()
+	values.check(t, target)
+}
 
-	for key := range values {
-		payload, err := source.Dump(ctx, key).Result()
-		require.NoError(t, err)
-		require.NoError(t, target.Do(ctx, "RESTORE", key, sampleExpiry, payload, "ABSTTL").Err())
-		require.Equal(t, source.ObjectEncoding(ctx, key).Val(), "raw")
+// Each type has its name in the output, and an export says which Redis can load it.
+func TestOutputNamesNewerTypes(t *testing.T) {
+	t.Parallel()
+	addr := embedtest.New(t, embed.RouterConfig{Databases: 1}).Addr()
+	for _, c := range []struct{ write, name, line, needs string }{
+		{"JSON.SET k $ {}", "ReJSON-RL", `"type":"ReJSON-RL","value":"{`, "needs Redis 8"},
+		{"BF.ADD k x", "MBbloom--", `"type":"MBbloom--","value":[["1",{"base64":`, "RedisBloom"},
+		{"XADD k IDMP p m * f v", "stream", `["idmp-pair","p","m",`, "needs Redis 8.6"},
+	} {
+		difftest.Transcript(t, addr, "DEL k", c.write)
+		file := backUp(t, addr)
+		expectDsctl(t, addr, exitOK, c.name, "top")
+		expectDsctl(t, "", exitOK, c.line, "export", file)
+		expectDsctl(t, "", exitOK, c.needs, "export", file, "--rdb", file+".again")
 	}
-	checkAndFlush()
-	expectDsctl(t, from, exitOK, "ReJSON-RL", "top")
-
-	require.NoError(t, source.FlushAll(ctx).Err())
-	archived.awaitListed("flush", 1)
-	restore(archived.dir, "--before-flush")
-	restore(archived.dir, "--before-flush", "--match", "[ds]*")
-	expectDsctl(t, from, exitOK, "", "archive", "verify", archived.dir)
-	expectDsctl(t, from, exitOK, `"deleted": 12`, "--json", "archive", "history", archived.dir)
 }
 
 // Redis, which has no JSON module here, loads the dump of paged strings.

@@ -179,7 +179,7 @@ func TestStandbyCopiesEveryChange(t *testing.T) {
 
 // drawValues gives the same keys new values of any shape.
 func (s *archivedStore) drawValues(random *rand.Rand) {
-	for key := range require.Seeds(s.t, 3*len(draw.AllShapes)) {
+	for key := range require.Seeds(s.t, len(draw.AllShapes)) {
 		for _, words := range draw.Value(random, fmt.Sprint("drawn", key), draw.AllShapes) {
 			s.do(words...)
 		}

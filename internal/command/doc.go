@@ -32,8 +32,8 @@
 // # Adding a data type
 //
 // A type is a package, such as bloom or json, and two rows. Its values are collections of package tree, so paging,
-// replication, the archive and standbys work for it unchanged. Streams are in this package, because the core runs
-// their blocking reads on its private state.
+// replication, the archive and standbys work for it unchanged. Streams stay in this package: their blocking reads
+// and consumer groups need the packed arguments, the flags and the state of WATCH, which no other type should see.
 //
 //  1. Add its kv.Type, with the format level that no release has frozen yet (internal/kv/type.go).
 //  2. Add a group to spec/commands.txt, and name it in spec.Row.OnCollection.

@@ -268,15 +268,27 @@ func (l *listing) countStored() int64 {
 	return l.storedCount
 }
 
-// countListed returns the number of a partition's stored keys.
+// countListed returns the number of a partition's stored keys. A locked key counts as the transaction has read it,
+// because a server that has returned since then may list a suspect version.
 func (l *listing) countListed(p kv.Partition) (n int64) {
+	for _, h := range l.ownKeys(p) {
+		n += command.BoolToInt(l.holds(h.Hash, h.Key) && l.c.holder(h).Found.LiveAt(l.t.Env.Now))
+	}
 	r := command.KeyRange{From: p.First(), Width: 1, Keys: int(l.c.Config.ListPageKeys)}
 	for {
 		keys, next := l.load(r).find(&r)
-		n += int64(len(keys))
+		for _, k := range keys {
+			n += command.BoolToInt(!l.holds(k.hash, k.Key))
+		}
 		if next == r.End() {
 			return n
 		}
 		r.From = next
 	}
+}
+
+// holds reports whether the transaction has locked a key of the database.
+func (l *listing) holds(hash kv.Hash, key []byte) bool {
+	at := l.t.searchKey(l.db, hash, key)
+	return at >= 0 && at < l.t.held
 }

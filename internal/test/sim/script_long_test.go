@@ -10,6 +10,7 @@ import (
 	"github.com/distributedstorage/ds/internal/command/script"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/test/require"
 )
 
 // compute takes a script through several time slices.
@@ -225,6 +226,29 @@ func TestListingLocksItsDatabase(t *testing.T) {
 		t.Errorf("concurrent listings return %q", got)
 	}
 	s.requireIdle()
+}
+
+// A server that returns during a script has a write that a crash left only there. The script has read that key as
+// absent, so it must not count it.
+func TestCountAgreesWithTheScriptsReads(t *testing.T) {
+	s := newHarness(t, nil)
+	key := string(s.KeyAt("k", 0, 0))
+	s.Servers[0].HoldIn = true
+	s.startRequest(step.Input{Cmd: command.Set, Key: []byte(key), Args: command.Args{Value: []byte("1")}})
+	s.Router.Kill()
+	s.Servers[0].Kill()
+	s.Servers[0].HoldIn, s.Servers[1].Unplugged = false, true
+	require.NoError(t, s.Servers[0].Start())
+	require.NoError(t, s.Router.Start())
+	s.Pass(10_000)
+
+	script := s.start("eval " + key + " : redis.call('keys', 'other*') local n = redis.call('exists', KEYS[1])" +
+		compute + compute + "return {n, redis.call('dbsize')}")
+	s.wantAnswers("", script)
+	s.Servers[1].Unplugged = false
+	s.Settle()
+	s.finishSlices()
+	s.wantAnswers("[0 0]", script)
 }
 
 // TestLimitsCountRealCost uses a budget that holds the bitmap a few times, and few of the deleted values.

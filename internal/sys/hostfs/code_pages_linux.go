@@ -19,7 +19,7 @@ func DisableCodeReadahead() {
 	if memory == 0 || memory >= tightMemory {
 		return
 	}
-	program, err := os.Executable()
+	program, err := os.Readlink("/proc/self/exe") // os.Executable would drop the " (deleted)" that maps has too
 	if err != nil {
 		return
 	}

@@ -136,7 +136,7 @@ func TestMissingPagesDoNotChangeResults(t *testing.T) {
 	}
 }
 
-// listItems returns the items of both trees of a key.
+// listStoredItems returns the items of both trees of a key.
 func listStoredItems(s *keyspace.Paged, key string) (items []string) {
 	if s.Records[key].Type == kv.TypeString {
 		return nil

@@ -13,7 +13,10 @@ import (
 
 // Program is the dsctl that was installed when the router's process started. A package upgrade replaces or deletes
 // that file under the running router, but leaves its content to those who have it open.
-type Program struct{ file *os.File }
+type Program struct {
+	file   *os.File
+	opened os.FileInfo
+}
 
 // OpenProgram opens dsctl. Call it at the start of the process. It returns nil if dsctl is missing, or can only be run
 // by its path: without Linux' /proc, or if it is unreadable or a script, which may look for files beside itself.
@@ -28,12 +31,12 @@ func OpenProgram() *Program {
 	}
 	var magic [2]byte
 	_, readErr := file.ReadAt(magic[:], 0)
-	_, procErr := os.Stat(fmt.Sprint("/proc/self/fd/", file.Fd()))
+	opened, procErr := os.Stat(fmt.Sprint("/proc/self/fd/", file.Fd()))
 	if readErr != nil || procErr != nil || string(magic[:]) == "#!" {
 		_ = file.Close()
 		return nil
 	}
-	return &Program{file}
+	return &Program{file, opened}
 }
 
 // Close releases the file once no more children will start. p may be nil.
@@ -46,11 +49,18 @@ func (p *Program) Close() {
 // locate returns the Path and the ExtraFiles of a child's command. The first file, descriptor 3, is left free for the
 // indexer's link. The program becomes descriptor 4, because os/exec may overwrite any descriptor that it is not given.
 func (p *Program) locate() (path string, files []*os.File, err error) {
-	if p == nil {
+	if p == nil || p.isOverwritten() {
 		path, err = findDsctl()
 		return path, []*os.File{nil}, err
 	}
 	return "/proc/self/fd/4", []*os.File{nil, p.file}, nil
+}
+
+// isOverwritten reports whether the file was written in place, which Linux allows while no process runs it. The
+// router's release is then lost, and the file may be incomplete. Only the path leads to a dsctl that was reinstalled.
+func (p *Program) isOverwritten() bool {
+	now, err := p.file.Stat()
+	return err == nil && (now.Size() != p.opened.Size() || !now.ModTime().Equal(p.opened.ModTime()))
 }
 
 // findDsctl returns the path of dsctl: this program, a file beside it, or one in PATH.

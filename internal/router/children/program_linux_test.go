@@ -46,3 +46,19 @@ func TestChildIsOfItsRoutersRelease(t *testing.T) {
 	require.NoError(t, os.Remove(path))
 	require.Equal(t, runChild(t, program), first)
 }
+
+func TestReinstallingRepairsAnOverwrittenProgram(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("PATH", dir)
+	path := filepath.Join(dir, "dsctl")
+	self, err := os.ReadFile("/proc/self/exe")
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(path, self, 0o700))
+	program := OpenProgram()
+	defer program.Close()
+
+	require.NoError(t, os.WriteFile(path, self[:1000], 0o700)) // as an interrupted cp does
+	require.NoError(t, os.Remove(path))
+	require.NoError(t, os.WriteFile(path, []byte("#!/bin/sh\necho reinstalled\n"), 0o700))
+	require.Equal(t, runChild(t, program), "reinstalled\n")
+}

@@ -36,14 +36,14 @@
 // and consumer groups need the packed arguments, the flags and the state of WATCH, which no other type should see.
 //
 //  1. Add its kv.Type, with the format level that no release has frozen yet (internal/kv/type.go).
-//  2. Add a group to spec/commands.txt, and name it in spec.Row.OnCollection.
+//  2. Add a group to spec/commands.txt, and name it in spec.Row.OnCollection. Hide it below its level, as above.
 //  3. In its package, register the handlers and the DataType. Import the package in types/types.go.
 //  4. Add the tools' row: see package dump.
 //  5. Add its forms to internal/test/draw/value.go, for TestConformance in services/dsctl. Test the commands with
 //     internal/test/keyspace.
 //
-// The package needs only this interface, besides the fields of Record, Env and Reply. Handlers follow the rules in
-// collection.go.
+// The package needs only this interface, besides the types Record, Env, Reply and Range, the error texts and
+// the parsers of arguments. Handlers follow the rules in collection.go.
 //
 //	to register          RegisterType; RegisterOnKey, RegisterOnKeys, PackArgs
 //	to read              Env.Trees.Open(r.Value), or Record.ReplyValue; Record.LookedUp counts the hit or miss

@@ -13,10 +13,11 @@
 // checks for all but the five basic types. Each of these files fills in its package's table in an init function:
 //
 //  1. In package rdb: codecs for writing, and moduleTypes or types for reading. Remove the type from
-//     unsupportedTypes if it is there.
+//     unsupportedTypes if it is there. filter_reader.go and filter_writer.go show a module's value with many members.
 //  2. Here: commandsByType. Set Length and add, and Module if Redis needs one. That describes a value with one
-//     member, which is read with DUMP. A collection also sets Shape and Form, from which JSON Lines, the
-//     commands of a restore and the replies of DS SNAPSHOT READ follow. document.go is a small example.
+//     member, which is read with DUMP. A collection also sets Scan, and Shape and Form, from which JSON Lines, the
+//     commands of a restore and the replies of DS SNAPSHOT READ follow. Its add replies as HSET does for the Shape
+//     Named, and as RPUSH does for Sequence. document.go is a small example with one member.
 //  3. In package migrate, only if DUMP, DS SNAPSHOT and Scan don't suffice to read the type from a server: readers.
 //
 // # JSON Lines

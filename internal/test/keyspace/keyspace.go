@@ -1,4 +1,3 @@
-// Package keyspace runs the commands of package command and of the data types in tests, without a core.
 package keyspace
 
 import (
@@ -137,7 +136,11 @@ func (s *Paged) WriteCheckpoint(p *tree.Checkpoint) {
 
 func findCommand(argv [][]byte) *command.Command {
 	name, subcommand := string(argv[0]), fmt.Sprintf("%s|%s", argv[0], argv[1])
-	return command.Table[slices.IndexFunc(command.Table, func(c *command.Command) bool { return c.Name == name || c.Name == subcommand })]
+	at := slices.IndexFunc(command.Table, func(c *command.Command) bool { return c.Name == name || c.Name == subcommand })
+	if at < 0 {
+		panic("no linked package has the lower-case command " + name)
+	}
+	return command.Table[at]
 }
 
 // RunOn runs a valid command once, on a record and in an environment that the test has prepared.

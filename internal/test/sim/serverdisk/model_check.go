@@ -80,7 +80,7 @@ func (s *durableStore) Apply(batch []replica.Write, outcomes []replica.Outcome) 
 		return lsn, nil
 	}
 	s.outcomes = slices.Grow(s.outcomes[:0], len(batch))[:len(batch)]
-	if _, err := s.model.ApplyWithCapacity(s.faults.Capacity, s.spoilBases(batch), s.outcomes); err != nil {
+	if _, err := s.model.ApplyWithCapacity(s.faults.Capacity, s.spoilBases(batch, outcomes), s.outcomes); err != nil {
 		return 0, err
 	}
 	assertSlicesEqual("outcomes", outcomes, s.outcomes, slices.Equal)
@@ -89,14 +89,13 @@ func (s *durableStore) Apply(batch []replica.Write, outcomes []replica.Outcome) 
 	return lsn, nil
 }
 
-// spoilBases makes the model refuse all deltas while the engine's volume lacks their format level.
-func (s *durableStore) spoilBases(batch []replica.Write) []replica.Write {
-	if s.Level() >= kv.LevelEdits {
-		return batch
-	}
+// spoilBases makes the model refuse all deltas while the engine's volume lacks their format level, and those whose
+// base the engine could not read.
+func (s *durableStore) spoilBases(batch []replica.Write, outcomes []replica.Outcome) []replica.Write {
 	batch = slices.Clone(batch)
 	for i := range batch {
-		if batch[i].IsDelta() {
+		isUnreadable := s.faults.ReadFails && outcomes[i].Code == wire.NoBase
+		if batch[i].IsDelta() && (s.Level() < kv.LevelEdits || isUnreadable) {
 			batch[i].Base.Checksum++
 		}
 	}

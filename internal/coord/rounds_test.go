@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/command"
+	_ "github.com/distributedstorage/ds/internal/command/types" // completes command.Table
 	"github.com/distributedstorage/ds/internal/coord/peers"
 	"github.com/distributedstorage/ds/internal/coord/reqtable"
 	"github.com/distributedstorage/ds/internal/coord/rows"

@@ -83,6 +83,12 @@ func BenchmarkNearest(b *testing.B) {
 		b.Run(metric, func(b *testing.B) {
 			x := embeddings(dimension, metric).build(*documents / 10)
 			benchmarkSearch(b, x, "All", 10, "*=>[KNN 10 @v $v]", "PARAMS", "2", "v", randomBlob(dimension, 0, 1))
+			b.Run("Put", func(b *testing.B) {
+				key, d := embeddings(dimension, metric).document(0, 1)
+				measure(b, func() {
+					x.Put(key, d)
+				})
+			})
 		})
 	}
 }

@@ -29,7 +29,7 @@ func newColumn(d *Definition, f *field) column {
 	case geoField:
 		return &geoColumn{}
 	}
-	return &vectorColumn{}
+	return &vectorColumn{codes: vectorCodes{dimension: f.space.dimension}}
 }
 
 // sources holds the texts of each row as its document has them, for sorting and for saving.
@@ -243,9 +243,11 @@ func (g *geoColumn) memory() int              { return g.points.memory() }
 type vectorColumn struct {
 	vectors     [][]float32
 	vectorBytes int
+	codes       vectorCodes
 }
 
 func (v *vectorColumn) add(row uint32, c *cell) {
+	v.codes.add(row, c.vectors)
 	if len(c.vectors) > 0 {
 		*element(&v.vectors, row) = slices.Clone(c.vectors)
 		v.vectorBytes += sliceBytes(v.vectors[row])
@@ -253,6 +255,7 @@ func (v *vectorColumn) add(row uint32, c *cell) {
 }
 
 func (v *vectorColumn) remove(row uint32) {
+	v.codes.remove(row)
 	if vectors := v.get(row); vectors != nil {
 		v.vectorBytes -= sliceBytes(vectors)
 		v.vectors[row] = nil
@@ -261,7 +264,7 @@ func (v *vectorColumn) remove(row uint32) {
 
 func (v *vectorColumn) get(row uint32) []float32 { return elementOrZero(v.vectors, row) }
 func (v *vectorColumn) read(row uint32, c *cell) { c.vectors = append(c.vectors, v.get(row)...) }
-func (v *vectorColumn) memory() int              { return sliceBytes(v.vectors) + v.vectorBytes }
+func (v *vectorColumn) memory() int              { return sliceBytes(v.vectors) + v.vectorBytes + v.codes.memory() }
 
 // touch reads from each page of memory that the vectors of some rows occupy. Go has no instruction to prefetch.
 func (v *vectorColumn) touch(rows []uint32) (sum float32) {

@@ -55,7 +55,7 @@ func (e *evaluation) match(n *node, within *roaring.Bitmap) *roaring.Bitmap {
 	case geoNode:
 		return e.matchCircle(n, within)
 	case vectorNode:
-		return e.filter(within, func(row uint32) bool { return !math.IsNaN(e.distance(n.vector, row)) })
+		return e.matchRadius(n.vector, within)
 	}
 	return within
 }

@@ -99,7 +99,7 @@ func TestMemoryIsAccountedAndFlat(t *testing.T) {
 	}{
 		{"checkpoints", checkpoints, 4000, 600},
 		{"articles", articles, 2000, 1800},
-		{"embeddings", embeddings(384, "COSINE"), 1000, 4*384 + 150},
+		{"embeddings", embeddings(384, "COSINE"), 1000, 5*384 + 250},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			before := liveHeap()

@@ -97,21 +97,11 @@ func (o *order) compare(a, b *candidate) (c int) {
 
 // selectFirst returns the first count rows in an order. It needs memory only for those.
 func (e *evaluation) selectFirst(rows *roaring.Bitmap, count int, o order) []candidate {
-	count = min(count, int(rows.GetCardinality()))
-	if count == 0 || !e.hold(count*int(unsafe.Sizeof(candidate{}))) {
+	s := e.newSelection(min(count, int(rows.GetCardinality())), o)
+	if s == nil {
 		return nil
 	}
-	s := &selection{evaluation: e, order: o, best: make([]candidate, 0, count)}
-	e.visit(rows, func(row uint32) {
-		c := o.value(row)
-		if len(s.best) < count {
-			s.best = append(s.best, c)
-			heap.Fix(s, len(s.best)-1)
-		} else if s.precedes(&c, &s.best[0]) {
-			s.best[0] = c
-			heap.Fix(s, 0)
-		}
-	})
+	e.visit(rows, s.offer)
 	sorted := s.best
 	for len(s.best) > 1 && e.err == nil {
 		heap.Pop(s) // which moves the last candidate behind the heap
@@ -124,6 +114,28 @@ type selection struct {
 	*evaluation
 	order order
 	best  []candidate
+}
+
+// newSelection returns nil if count is 0 or the search must stop.
+func (e *evaluation) newSelection(count int, o order) *selection {
+	if count == 0 || !e.hold(count*int(unsafe.Sizeof(candidate{}))) {
+		return nil
+	}
+	return &selection{evaluation: e, order: o, best: make([]candidate, 0, count)}
+}
+
+func (s *selection) isFull() bool { return len(s.best) == cap(s.best) }
+
+// offer keeps a row if it is among the best so far.
+func (s *selection) offer(row uint32) {
+	c := s.order.value(row)
+	if !s.isFull() {
+		s.best = append(s.best, c)
+		heap.Fix(s, len(s.best)-1)
+	} else if s.precedes(&c, &s.best[0]) {
+		s.best[0] = c
+		heap.Fix(s, 0)
+	}
 }
 
 // precedes orders equal candidates by version and then by key, which are the same on every router. As in

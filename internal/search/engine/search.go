@@ -73,7 +73,7 @@ func (e *evaluation) restrictToKeys(keys []string) *roaring.Bitmap {
 func (e *evaluation) keepNearest(c *vectorClause, rows *roaring.Bitmap) *roaring.Bitmap {
 	defer e.releaseTo(e.held)
 	nearest := roaring.New()
-	for _, best := range e.selectFirst(rows, c.count, e.byDistanceInBatches(c, rows)) {
+	for _, best := range e.selectNearest(c, rows) {
 		if !best.missing {
 			nearest.Add(best.row)
 		}

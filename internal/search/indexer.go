@@ -31,7 +31,8 @@ type indexer struct {
 	note    func(text string)
 	// largePut has an element while a worker indexes a large document and accounts for it. So the rows exceed their
 	// budget by one such row, and not by one for each index.
-	largePut chan struct{}
+	largePut  chan struct{}
+	scanCores scanCores
 	// searchRows is replaced by tests, which need a query that blocks or panics.
 	searchRows func(*engine.Index, *engine.Query, int64, func() error, func(int64) error) (*engine.Result, error)
 
@@ -93,6 +94,7 @@ func newIndexer(st store, budget control.Budget, file *rowFile, note func(string
 	s.replies.sharedLimit = budget.Replies
 	s.replies.large = make(chan struct{}, 1)
 	s.largePut = make(chan struct{}, 1)
+	s.scanCores = newScanCores()
 	s.mu.indexes = map[string]*index{}
 	s.mu.demand = map[string]int{}
 	s.mu.nextCut = 1

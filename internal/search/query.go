@@ -74,8 +74,16 @@ func (r *request) evaluate(name string, args []string, previous *resultPage) (*r
 func (r *request) searchWithinLimits(v view, q *engine.Query, timer *queryTimer) (*engine.Result, error) {
 	r.limitMemory()
 	held := r.memory.bytes // by the previous attempt, whose page the new one replaces
+	turn := scanTurn{cores: r.scanCores}
+	defer turn.release()
+	poll := func() error {
+		if q.ComparesVectors() {
+			turn.renew()
+		}
+		return timer.check()
+	}
 	timer.resume()
-	result, err := r.searchRows(v.x.rows, q, v.now, timer.check, func(bytes int64) error {
+	result, err := r.searchRows(v.x.rows, q, v.now, poll, func(bytes int64) error {
 		return r.memory.resize(max(held, bytes))
 	})
 	timer.pause()

@@ -52,9 +52,13 @@ func startRig(t *testing.T, store *fakeStore, adjust ...func(*indexer)) *rig {
 }
 
 // askAs sends a command for a user with key patterns. Spaces separate the patterns, and the words of the command.
+// Within a word, ␣ stands for a space.
 func (r *rig) askAs(ctx context.Context, patterns, command string) respcodec.Reply {
 	name, args, _ := strings.Cut(command, " ")
 	argv := bytes.Fields([]byte(args))
+	for i := range argv {
+		argv[i] = bytes.ReplaceAll(argv[i], []byte("␣"), []byte(" "))
+	}
 	request := indexerlink.AppendRequest(nil, false, math.MaxInt32, strings.Fields(patterns), name, argv)
 	encoded, err := r.parent.Ask(ctx, request, func(int) error { return nil })
 	if err != nil {

@@ -61,6 +61,7 @@ func (q *Query) parseText(text string, o *queryOptions) error {
 	if p.err != nil {
 		return p.err
 	}
+	q.comparesVectors = len(p.vectors) > 0
 	return q.collectYields(p.vectors)
 }
 

@@ -29,8 +29,12 @@ type Query struct {
 	withScores    bool
 	withSortKeys  bool
 
-	timeoutMillis int64
+	timeoutMillis   int64
+	comparesVectors bool
 }
+
+// ComparesVectors reports whether the query has KNN or VECTOR_RANGE.
+func (q *Query) ComparesVectors() bool { return q.comparesVectors }
 
 // output is a value that each hit shows.
 type output struct {

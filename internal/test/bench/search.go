@@ -23,7 +23,7 @@ import (
 // The rows of the subcommand "search". Those of checkpointRows share one load of the documents.
 var (
 	checkpointRows = []string{"memory", "query", "scan", "failover", "restart"}
-	searchRows     = slices.Concat(checkpointRows, []string{"knn", "knn-scan", "write"})
+	searchRows     = slices.Concat(checkpointRows, []string{"knn", "knn-scan", "knn-cpu", "write"})
 )
 
 // searchTimeout ends only the wait for an index that never answers.
@@ -36,7 +36,7 @@ func searchFlags(s *settings) *flag.FlagSet {
 	f.StringVar(&s.rows, "rows", "*", "`patterns` that select among "+strings.Join(searchRows, ", "))
 	f.StringVar(&s.parties, "parties", "*", "`patterns` that select among container and trio")
 	f.IntVar(&s.keys, "keys", 20_000, "checkpoints in the index")
-	f.IntVar(&s.vectors, "vectors", 5000, "vectors of the rows knn and knn-scan")
+	f.IntVar(&s.vectors, "vectors", 5000, "vectors of the rows knn, knn-scan and knn-cpu")
 	f.IntVar(&s.value, "value", 650, "`bytes` of a checkpoint that are not indexed, beside 350 that are")
 	f.Float64Var(&s.seconds, "seconds", 2, "duration of the rows query and knn")
 	f.IntVar(&s.rounds, "rounds", 5, "measurements of the row write")
@@ -65,6 +65,9 @@ func measureSearch(ctx context.Context, s *settings, _ []targets.Kind, dir strin
 		if err := s.measureSearchLayout(ctx, kind, dir); err != nil {
 			return fmt.Errorf("%s: %w", kind.Name, err)
 		}
+	}
+	if s.selectsRow("knn-cpu") {
+		return s.measureKernels(ctx)
 	}
 	return nil
 }

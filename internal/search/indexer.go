@@ -2,6 +2,7 @@ package search
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -25,6 +26,7 @@ type indexer struct {
 	store   store
 	budget  control.Budget
 	file    *rowFile
+	shelf   *shelfFile
 	recent  recentDocuments
 	replies replyMemory
 	began   time.Time
@@ -84,11 +86,18 @@ func Run(ctx context.Context, link *indexerlink.Child, c Config) {
 	budget := control.NewBudget(c.Memory)
 	restrainProcess(ctx, budget)
 	s := newIndexer(newStoreClient(ctx, c.Store, budget), budget, newRowFile(c.File), c.Note)
+	var err error
+	s.shelf, err = newShelf(c.File)
+	if err != nil {
+		s.note(fmt.Sprintf("the indexes keep all their values in memory: %v", err))
+	}
+	defer s.shelf.close()
 	s.run(ctx, link, cancel)
 }
 
 func newIndexer(st store, budget control.Budget, file *rowFile, note func(string)) *indexer {
 	s := &indexer{store: st, budget: budget, file: file, note: note, began: time.Now(), cutWanted: newSignal()}
+	s.shelf = &shelfFile{}
 	s.searchRows = (*engine.Index).Search
 	s.recent.generationBytes = budget.Recent
 	s.replies.sharedLimit = budget.Replies
@@ -133,6 +142,7 @@ func (s *indexer) keepHouse(ctx context.Context) {
 		if idle {
 			s.recent.rotate()
 		}
+		s.shelf.trim()
 	}
 }
 

@@ -47,10 +47,15 @@ func newRowFile(path string) *rowFile {
 	if path == "" || hostfs.MemoryForFiles(dir) > 0 { // there, the file would take the container's memory
 		return &rowFile{}
 	}
-	return &rowFile{path: path, hasRoom: func(more int) bool {
+	return &rowFile{path: path, hasRoom: newRoomCheck(dir)}
+}
+
+// newRoomCheck returns a function that reports whether a directory's disk has some bytes beyond its reserve.
+func newRoomCheck(dir string) func(more int) bool {
+	return func(more int) bool {
 		usage, err := hostfs.FS.GetDiskUsage(dir)
 		return err == nil && usage.AvailBytes >= uint64(more)+min(maxDiskReserve, usage.TotalBytes/diskReserveDivisor)
-	}}
+	}
 }
 
 func (f *rowFile) draftPath() string { return f.path + ".tmp" }

@@ -38,6 +38,9 @@ func MemoryForFiles(dir string) int64 {
 	return shareMemory(memory, tmpfsSize(dir))
 }
 
+// IsTmpfs reports whether dir is, or would be created, on a tmpfs.
+func IsTmpfs(dir string) bool { return tmpfsSize(dir) > 0 }
+
 // shareMemory returns the part of memory that is for a tmpfs of the given size.
 func shareMemory(memory, size int64) int64 {
 	return min(size, memory/2, max(memory/4, memory-minProcessMemory))

@@ -41,7 +41,9 @@ func (w *worker) beginCompaction() (room int64, due bool) {
 		return 0, false
 	}
 	w.mu.compacting = true
-	return w.budget.Rows - w.sumRowsLocked() + w.budget.Row, true // as much as a Put may exceed the limit
+	room = w.budget.Rows - w.sumRowsLocked() + w.budget.Row // as much as a Put may exceed the limit
+	// With a full disk, the copy takes values from the shelf to the heap, and may exceed the original.
+	return min(room, x.stats.Memory), true
 }
 
 func (w *worker) endCompaction(compacted bool) {

@@ -44,6 +44,10 @@
 // format would have to know; subtracting a separate EXISTS, which races with FT.CREATE; moving the key back after
 // the swap, which a crash interrupts.
 //
+// Vectors, texts and token lists lie in one unlinked file, the shelf (shelf_file.go). Its pages are page cache, which
+// no budget counts. The price is disk space that, unlike that of the saved rows, does not return when the disk fills
+// up. Rejected: a larger share of the memory, which gives at most a factor of two.
+//
 // Package engine is the project's own. Rejected: bleve (see docs/dependencies.md); a graph index for vectors, which
 // loses hits under a filter.
 package search

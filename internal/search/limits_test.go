@@ -61,7 +61,7 @@ func TestSmallDocumentsWithLargeRowsAreAccountedAtOnce(t *testing.T) {
 		s := newIndexer(newFakeStore(1), control.NewBudget(1<<30), &rowFile{}, nil)
 		definition, err := engine.ParseDefinition([]string{"SCHEMA", "t", "TAG"})
 		require.NoError(t, err)
-		w := &worker{indexer: s, x: &index{rows: engine.New(definition, s.budget.Row)}}
+		w := &worker{indexer: s, x: &index{rows: engine.New(definition, s.budget.Row, nil)}}
 		tags := listTags(3000)
 		content := append(binary.AppendUvarint([]byte("\x01t"), uint64(len(tags))), tags...)
 		require.NoError(t, w.put("k", &command.Document{Head: kv.Head{Kind: kv.Live, Type: kv.TypeHash}, Content: content}))

@@ -99,7 +99,7 @@ func (s *indexer) describeShortage() error {
 		size.Format(s.budget.Limit))
 }
 
-// dropRows releases the rows of a freed index.
+// dropRows releases the rows of a freed or discarded index.
 func (w *worker) dropRows() {
 	w.endComparison()
 	if w.x.rows != nil {

@@ -32,6 +32,7 @@ func (s *indexer) answer(call *indexerlink.Call) {
 	defer r.ticker.Stop()
 	defer r.memory.release()
 	reply, err := r.guard(r.execute)
+	s.shelf.assertIntact()
 	if err != nil {
 		reply = encode.Error(nil, err.Error())
 	}

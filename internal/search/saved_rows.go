@@ -32,17 +32,19 @@ func (w *worker) loadRows(ctx context.Context) {
 		if err != nil {
 			return err
 		}
-		rows, err = engine.Load(w.x.definition, func(b []byte) error { return cmp.Or(ctx.Err(), fill(b)) }, room, w.budget.Row)
+		read := func(b []byte) error { return cmp.Or(ctx.Err(), fill(b)) }
+		rows, err = engine.Load(w.x.definition, read, room, w.budget.Row, rowShelf{w.shelf})
 		return err
 	})
 	if ctx.Err() != nil {
+		closeRows(rows)
 		return // loading stays set, so that the file is kept
 	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		w.note(fmt.Sprintf("the saved rows of an index are not used, so it is built from its documents: %v", err))
 	}
 	if err != nil {
-		rows = engine.New(w.x.definition, w.budget.Row)
+		rows = engine.New(w.x.definition, w.budget.Row, rowShelf{w.shelf})
 	}
 	w.setRows(rows)
 	_ = w.account() // the next step notices that the index is freed
@@ -118,6 +120,7 @@ func (s *indexer) saveRows(ctx context.Context, pause time.Duration) {
 				return err
 			}
 		}
+		s.shelf.assertIntact()
 		return nil
 	})
 	if err == nil {

@@ -2,6 +2,7 @@ package search
 
 import (
 	"errors"
+	"fmt"
 	"math/bits"
 	"os"
 	"path/filepath"
@@ -19,6 +20,9 @@ const shelfAddresses = 512 << 20 << (7 * (bits.UintSize / 64))
 // shelfFile implements engine.Shelf with an unlinked file, which is never synced. It writes by system calls, so that
 // a full disk is an error and not a signal. It reads through a mapping, whose pages the kernel may evict. The zero
 // value refuses all values.
+//
+// An I/O error ends the process, which the router restarts: Go does not recover from a fault in the mapping, and
+// assertIntact notices a lost write.
 type shelfFile struct {
 	file    *os.File
 	mapped  []byte
@@ -27,6 +31,10 @@ type shelfFile struct {
 	mu struct {
 		sync.Mutex
 		slots shelfSlots
+	}
+	lost struct {
+		sync.Mutex
+		err error // the kernel reports it only once
 	}
 }
 
@@ -90,8 +98,11 @@ func (s *shelfFile) takeSlot(length int) (at int, found bool) {
 	defer s.mu.Unlock()
 	size := roundToSlot(length)
 	at, found = s.mu.slots.reuse(size)
-	if found || !s.hasRoom(size) {
-		return at, found
+	if found {
+		return at, true
+	}
+	if !s.hasRoom(0) { // so the last slot reaches into the reserve, and makes the saved rows give way
+		return 0, false
 	}
 	return s.mu.slots.add(size, len(s.mapped))
 }
@@ -125,9 +136,39 @@ func (s *shelfFile) trim() {
 	}
 }
 
+// assertIntact panics if the kernel has failed to write a page back, because the mapping may then show old bytes. Call
+// it after reading from the shelf, and before the result leaves the process.
+func (s *shelfFile) assertIntact() {
+	if s.file == nil {
+		return
+	}
+	s.lost.Lock()
+	defer s.lost.Unlock()
+	if s.lost.err == nil {
+		s.lost.err = pollWriteError(s.file)
+	}
+	if s.lost.err != nil {
+		panic(fmt.Sprintf("the disk has lost a write to %s: %v", s.file.Name(), s.lost.err))
+	}
+}
+
 // measure returns the bytes that the file takes on the disk.
 func (s *shelfFile) measure() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.mu.slots.diskBytes
+}
+
+// minShelvedBytes is the size from which a value of a row is worth a slot, and a read from the disk.
+const minShelvedBytes = 256
+
+// rowShelf is the shelf as the indexes see it.
+type rowShelf struct{ *shelfFile }
+
+// Put implements engine.Shelf.
+func (s rowShelf) Put(b []byte) []byte {
+	if len(b) < minShelvedBytes {
+		return nil
+	}
+	return s.shelfFile.Put(b)
 }

@@ -8,3 +8,6 @@ import (
 )
 
 func punchHole(*os.File, int64, int64) error { return errors.ErrUnsupported }
+
+// pollWriteError finds nothing: other systems serve only for development.
+func pollWriteError(*os.File) error { return nil }

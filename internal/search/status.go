@@ -35,6 +35,7 @@ func (s *indexer) reportStatus(ctx context.Context, link *indexerlink.Child) {
 
 // collectStatus also returns the time since the intake's last attempt.
 func (s *indexer) collectStatus() (status indexerlink.Status, silence time.Duration) {
+	status.FileBytes = s.shelf.measure()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	status.Known = s.mu.definedAt > 0

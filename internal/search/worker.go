@@ -40,6 +40,7 @@ type worker struct {
 func (s *indexer) runWorker(ctx context.Context, x *index) {
 	w := &worker{indexer: s, x: x, unreadable: map[string]kv.Head{}}
 	defer w.endComparison()
+	defer w.dropRetiredRows()
 	w.loadRows(ctx)
 	var outage respclient.Outage
 	for ctx.Err() == nil {
@@ -176,5 +177,22 @@ func (w *worker) admitWaiters(cut control.Cut) {
 func (w *worker) setRows(rows *engine.Index) {
 	w.x.rowsMu.Lock()
 	defer w.x.rowsMu.Unlock()
+	closeRows(w.x.rows)
 	w.x.rows = rows
+}
+
+func closeRows(rows *engine.Index) {
+	if rows != nil {
+		rows.Close()
+	}
+}
+
+// dropRetiredRows runs when the worker ends. An index that is not retired keeps its rows for the last save.
+func (w *worker) dropRetiredRows() {
+	w.mu.Lock()
+	retired := w.x.isRetired()
+	w.mu.Unlock()
+	if retired {
+		w.dropRows()
+	}
 }

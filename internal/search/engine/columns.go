@@ -18,18 +18,22 @@ type column interface {
 	memory() int
 }
 
-func newColumn(d *Definition, f *field) column {
+func newColumn(d *Definition, f *field, shelf Shelf) column {
+	texts := sources{packed: lists[byte]{shelf: shelf}}
 	switch f.kind {
 	case tagField:
-		return &tagColumn{field: f, dictionary: newDictionary(false)}
+		return &tagColumn{field: f, dictionary: newDictionary(false), sources: texts}
 	case textField:
-		return &textColumn{field: f, stopwords: d.stopwords, dictionary: newDictionary(!f.has(noStem))}
+		return &textColumn{
+			field: f, stopwords: d.stopwords, dictionary: newDictionary(!f.has(noStem)),
+			sources: texts, tokens: lists[uint32]{shelf: shelf},
+		}
 	case numericField:
 		return &numericColumn{}
 	case geoField:
 		return &geoColumn{}
 	}
-	return &vectorColumn{codes: vectorCodes{dimension: f.space.dimension}}
+	return &vectorColumn{shelf: shelf, codes: vectorCodes{dimension: f.space.dimension}}
 }
 
 // sources holds the texts of each row as its document has them, for sorting and for saving.
@@ -242,22 +246,32 @@ func (g *geoColumn) memory() int              { return g.points.memory() }
 // vectorColumn holds a vector field. Vectors are large, so each row has its own allocation, which is never moved.
 type vectorColumn struct {
 	vectors     [][]float32
-	vectorBytes int
+	vectorBytes int // of those on the heap
+	shelf       Shelf
 	codes       vectorCodes
 }
 
 func (v *vectorColumn) add(row uint32, c *cell) {
 	v.codes.add(row, c.vectors)
 	if len(c.vectors) > 0 {
-		*element(&v.vectors, row) = slices.Clone(c.vectors)
-		v.vectorBytes += sliceBytes(v.vectors[row])
+		*element(&v.vectors, row) = v.copyVectors(c.vectors)
 	}
+}
+
+// copyVectors prefers the shelf to the heap.
+func (v *vectorColumn) copyVectors(vectors []float32) []float32 {
+	if shelved := shelve(v.shelf, vectors); shelved != nil {
+		return shelved
+	}
+	vectors = slices.Clone(vectors)
+	v.vectorBytes += sliceBytes(vectors)
+	return vectors
 }
 
 func (v *vectorColumn) remove(row uint32) {
 	v.codes.remove(row)
 	if vectors := v.get(row); vectors != nil {
-		v.vectorBytes -= sliceBytes(vectors)
+		v.vectorBytes -= release(v.shelf, vectors)
 		v.vectors[row] = nil
 	}
 }

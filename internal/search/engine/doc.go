@@ -16,6 +16,7 @@
 //
 // Rows and terms have small numbers, which are reused at once. Their data lies in a few large slices without
 // pointers (see lists and names), so the garbage collector has little to do, and the index knows its size.
+// Vectors, texts and token lists may instead lie on a Shelf. Their slices are valid only until their row changes.
 //
 // The methods that change an Index need exclusive access. All others may run concurrently. The text of an error is
 // one line, and is meant for the client.

@@ -59,7 +59,7 @@ func blobOf(v []float32) string {
 const testRowBytes = 128 << 20
 
 func newIndex(definition string) *Index {
-	return New(must(ParseDefinition(split(definition))), testRowBytes)
+	return New(must(ParseDefinition(split(definition))), testRowBytes, nil)
 }
 
 func headOf(t kv.Type, seq uint64) kv.Head {
@@ -103,7 +103,7 @@ func fillFrom(r io.Reader) func([]byte) error {
 }
 
 func load(d *Definition, saved []byte) (*Index, error) {
-	return Load(d, fillFrom(bytes.NewReader(saved)), math.MaxInt64, testRowBytes)
+	return Load(d, fillFrom(bytes.NewReader(saved)), math.MaxInt64, testRowBytes, nil)
 }
 
 // parseReply fails unless b is exactly one reply.
@@ -180,7 +180,7 @@ func (s *script) run(t *testing.T, d *datadriven.TestData, line string) (string,
 		if err != nil {
 			return "", err
 		}
-		s.index = New(definition, testRowBytes)
+		s.index = New(definition, testRowBytes, nil)
 		for _, key := range slices.Sorted(maps.Keys(s.documents)) {
 			s.index.Put(key, s.documents[key])
 		}

@@ -59,7 +59,7 @@ func FuzzTagStaysText(f *testing.F) {
 		if tag == "" || tag == "other" {
 			return
 		}
-		x := New(d, testRowBytes)
+		x := New(d, testRowBytes, nil)
 		x.Put("sought", hashOf(1, "t", tag))
 		x.Put("other", hashOf(2, "t", "other"))
 		var escaped []byte
@@ -90,7 +90,7 @@ func FuzzDefinition(f *testing.F) {
 		if d.json {
 			document = jsonOf(1, `{"n":[1,2],"title":"x","tag":[true,null],"v":[[]]}`)
 		}
-		x := New(d, testRowBytes)
+		x := New(d, testRowBytes, nil)
 		x.Put("k", document)
 		x = must(load(d, save(x)))
 		parseReply(t, x.AppendInfo(nil, "x", false, 0))
@@ -110,7 +110,7 @@ func FuzzLoad(f *testing.F) {
 		if x, err := load(sample.Definition(), b); err == nil && !bytes.HasPrefix(b, save(x)) {
 			t.Fatal("damage was not found")
 		}
-		x := New(sample.Definition(), testRowBytes)
+		x := New(sample.Definition(), testRowBytes, nil)
 		if x.loadRows(b) != nil {
 			return
 		}

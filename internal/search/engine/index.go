@@ -30,6 +30,7 @@ type Row struct {
 type Index struct {
 	definition  *Definition
 	maxRowBytes int64
+	shelf       Shelf
 
 	keys     names
 	versions []Version
@@ -65,10 +66,12 @@ type rowHeader struct {
 }
 
 // New returns an empty index. A document whose row would need more than maxRowBytes of memory is a failure.
-func New(d *Definition, maxRowBytes int64) *Index {
+// Vectors, texts and token lists go to shelf, unless it is nil or refuses them. Close releases them.
+func New(d *Definition, maxRowBytes int64, shelf Shelf) *Index {
 	x := &Index{
 		definition:  d,
 		maxRowBytes: maxRowBytes,
+		shelf:       shelf,
 		keys:        newNames(),
 		indexed:     roaring.New(),
 		failed:      roaring.New(),
@@ -76,7 +79,7 @@ func New(d *Definition, maxRowBytes int64) *Index {
 		cells:       make([]cell, len(d.fields)),
 	}
 	for _, f := range d.fields {
-		x.columns = append(x.columns, newColumn(d, f))
+		x.columns = append(x.columns, newColumn(d, f, shelf))
 		if f.has(indexMissing) {
 			x.present[f.position] = roaring.New()
 		}

@@ -7,10 +7,11 @@ import (
 
 // lists maps small numbers to lists of elements. The lists of neighboring numbers share one allocation, a page, which
 // is compacted when it is full or mostly unused. The zero value has only empty lists.
-type lists[T byte | uint32 | float64] struct {
+type lists[T scalar] struct {
+	shelf Shelf          // is offered each list; may be nil
 	pages []*page[T]     // nil if all lists of the page are empty
-	large map[uint32][]T // the lists above maxPagedLength
-	bytes int            // of the pages and the large lists
+	large map[uint32][]T // the lists on the shelf, and those above maxPagedLength
+	bytes int            // of heap, for the pages and the large lists
 }
 
 const (
@@ -27,7 +28,7 @@ type page[T any] struct {
 	spans [pageLists]struct{ from, to int }
 }
 
-// get returns a list, which the caller must not modify. Later changes do not overwrite it.
+// get returns a list, which the caller must not modify. Only clear invalidates it.
 func (l *lists[T]) get(id uint32) []T {
 	at := int(id / pageLists)
 	if at >= len(l.pages) || l.pages[at] == nil {
@@ -46,8 +47,14 @@ func (l *lists[T]) set(id uint32, list []T) {
 	if len(list) == 0 {
 		return
 	}
+	if shelved := shelve(l.shelf, list); shelved != nil {
+		l.setLarge(id, shelved)
+		return
+	}
 	if len(list) > maxPagedLength {
-		l.setLarge(id, slices.Clone(list))
+		list = slices.Clone(list)
+		l.bytes += sliceBytes(list)
+		l.setLarge(id, list)
 		return
 	}
 	slot := element(&l.pages, id/pageLists)
@@ -72,7 +79,14 @@ func (l *lists[T]) setLarge(id uint32, list []T) {
 		l.large = map[uint32][]T{}
 	}
 	l.large[id] = list
-	l.bytes += largeListBytes + sliceBytes(list)
+	l.bytes += largeListBytes
+}
+
+// releaseLarge empties the large lists.
+func (l *lists[T]) releaseLarge() {
+	for id := range l.large {
+		l.clear(id)
+	}
 }
 
 // clear empties a list.
@@ -81,8 +95,9 @@ func (l *lists[T]) clear(id uint32) {
 	if length == 0 {
 		return
 	}
-	if length > maxPagedLength {
-		l.bytes -= largeListBytes + sliceBytes(l.large[id])
+	if list, isLarge := l.large[id]; isLarge {
+		heapBytes := release(l.shelf, list)
+		l.bytes -= largeListBytes + heapBytes
 		delete(l.large, id)
 		return
 	}

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -57,6 +58,7 @@ type model struct {
 	json      bool
 	keys      int
 	index     *Index
+	shelf     *fakeShelf
 	documents map[string]*modelDocument
 	seq       uint64
 	now       int64
@@ -72,10 +74,12 @@ func TestIndexEqualsScan(t *testing.T) {
 			m := &model{Rand: rand.New(rand.NewPCG(uint64(seed), 1)), t: t, documents: map[string]*modelDocument{}, now: 1}
 			m.json = seed%2 == 1
 			m.keys = []int{40, 150, 1200, 5, 40, 150}[seed/2%6] // the largest has terms with bitmaps
-			m.index = newIndex(hashSchema)
+			schema := hashSchema
 			if m.json {
-				m.index = newIndex(jsonSchema)
+				schema = jsonSchema
 			}
+			m.shelf = newFakeShelf(t, uint64(seed))
+			m.index = New(must(ParseDefinition(split(schema))), testRowBytes, m.shelf)
 			for round := range 12 {
 				writes := m.IntN(m.keys)
 				if round%2 == 1 {
@@ -93,6 +97,7 @@ func TestIndexEqualsScan(t *testing.T) {
 }
 
 func (m *model) change(writes int) {
+	m.shelf.refusals = pick(m, []float64{0, 0.3, 0.3, 1})
 	removalOdds := pick(m, []int{2, 10, 10})
 	for range writes {
 		key := fmt.Sprint("k", m.IntN(m.keys))
@@ -106,8 +111,28 @@ func (m *model) change(writes int) {
 	m.now += int64(m.IntN(4))
 	m.index.RemoveExpired(m.now, m.IntN(5))
 	if m.IntN(3) == 0 {
-		m.index = must(load(m.index.Definition(), save(m.index)))
+		m.replaceIndex()
 	}
+}
+
+// replaceIndex loads or compacts the index, after attempts that fail halfway.
+func (m *model) replaceIndex() {
+	old, saved := m.index, save(m.index)
+	loadFrom := func(b []byte) (*Index, error) {
+		return Load(old.Definition(), fillFrom(bytes.NewReader(b)), math.MaxInt64, testRowBytes, m.shelf)
+	}
+	proceed := func() error { return nil }
+	_, err := loadFrom(saved[:len(saved)-1])
+	require.Equal(m.t, err != nil, true)
+	if halved, err := old.Compact(old.Memory()/2, proceed); err == nil {
+		halved.Close()
+	}
+	if m.IntN(2) == 0 {
+		m.index = must(loadFrom(saved))
+	} else {
+		m.index = must(old.Compact(math.MaxInt64, proceed))
+	}
+	old.Close()
 }
 
 func (m *model) put(d *modelDocument) {
@@ -294,6 +319,7 @@ func (m *model) checkEmptying() {
 		tag.dictionary.terms.count, tag.dictionary.setBytes, tag.sources.packed.bytes,
 		title.words, title.tokens.bytes, title.dictionary.stems.roots.count, title.sources.packed.bytes,
 		x.columns[1].(*numericColumn).further.bytes, x.columns[5].(*vectorColumn).vectorBytes,
+		len(m.shelf.slots),
 	}
 	if slices.Min(left) != 0 || slices.Max(left) != 0 {
 		m.t.Fatalf("an empty index keeps %v", left)

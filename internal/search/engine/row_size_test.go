@@ -17,7 +17,7 @@ import (
 const smallRowBytes = 1 << 20
 
 func newSmallIndex(definition string) *Index {
-	return New(must(ParseDefinition(split(definition))), smallRowBytes)
+	return New(must(ParseDefinition(split(definition))), smallRowBytes, nil)
 }
 
 // countAllocated returns the bytes that a function allocates, including its garbage.
@@ -113,7 +113,7 @@ func TestVerdictDependsOnlyOnTheDocumentAndTheLimit(t *testing.T) {
 
 	large := newIndex("SCHEMA t TEXT")
 	large.Put("k", d)
-	lowered := must(Load(large.Definition(), fillFrom(bytes.NewReader(save(large))), math.MaxInt64, smallRowBytes))
+	lowered := must(Load(large.Definition(), fillFrom(bytes.NewReader(save(large))), math.MaxInt64, smallRowBytes, nil))
 	if large.Failed("k") || !lowered.Failed("k") {
 		t.Error("the row outlives a lower limit")
 	}

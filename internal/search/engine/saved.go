@@ -104,8 +104,8 @@ func (c *cell) appendEncoded(b []byte) []byte {
 
 // Load decodes what a Saver has written for an equal definition, and reads no byte beyond it. fill must fill its
 // argument with the next bytes, like io.ReadFull. Load returns ErrTooLarge once the index exceeds maxMemory bytes.
-// For maxRowBytes, see New.
-func Load(d *Definition, fill func(b []byte) error, maxMemory, maxRowBytes int64) (*Index, error) {
+// For maxRowBytes and shelf, see New.
+func Load(d *Definition, fill func(b []byte) error, maxMemory, maxRowBytes int64, shelf Shelf) (*Index, error) {
 	preamble := make([]byte, preambleBytes)
 	if err := fill(preamble); err != nil {
 		return nil, err
@@ -116,21 +116,25 @@ func Load(d *Definition, fill func(b []byte) error, maxMemory, maxRowBytes int64
 	if little.Uint64(preamble[len(savedFormat):]) != d.fingerprint {
 		return nil, errOtherDefinition
 	}
-	x := New(d, maxRowBytes)
-	pieces := pieceReader{fill: fill, chain: d.fingerprint}
+	x := New(d, maxRowBytes, shelf)
+	if err := x.loadPieces(&pieceReader{fill: fill, chain: d.fingerprint}, maxMemory); err != nil {
+		x.Close()
+		return nil, err
+	}
+	return x, nil
+}
+
+func (x *Index) loadPieces(pieces *pieceReader, maxMemory int64) error {
 	for {
 		rows, err := pieces.readNext()
-		if err != nil {
-			return nil, err
-		}
-		if len(rows) == 0 {
-			return x, nil
+		if err != nil || len(rows) == 0 {
+			return err
 		}
 		if err := x.loadRows(rows); err != nil {
-			return nil, err
+			return err
 		}
 		if x.Memory() > maxMemory {
-			return nil, ErrTooLarge
+			return ErrTooLarge
 		}
 	}
 }
@@ -138,7 +142,15 @@ func Load(d *Definition, fill func(b []byte) error, maxMemory, maxRowBytes int64
 // Compact returns a copy without the memory that the index keeps for removed rows. All its rows are confirmed.
 // Compact only reads the index. It returns ErrTooLarge once the copy exceeds maxMemory bytes, or the error of stop.
 func (x *Index) Compact(maxMemory int64, stop func() error) (*Index, error) {
-	compacted := New(x.definition, x.maxRowBytes)
+	compacted := New(x.definition, x.maxRowBytes, x.shelf)
+	if err := x.copyRows(compacted, maxMemory, stop); err != nil {
+		compacted.Close()
+		return nil, err
+	}
+	return compacted, nil
+}
+
+func (x *Index) copyRows(to *Index, maxMemory int64, stop func() error) error {
 	saver := x.NewSaver()
 	var encoded []byte
 	for row, m := range x.marks {
@@ -146,14 +158,14 @@ func (x *Index) Compact(maxMemory int64, stop func() error) (*Index, error) {
 			continue
 		}
 		encoded = saver.appendRow(encoded[:0], uint32(row))
-		if err := cmp.Or(stop(), compacted.loadRows(encoded)); err != nil {
-			return nil, err
+		if err := cmp.Or(stop(), to.loadRows(encoded)); err != nil {
+			return err
 		}
-		if compacted.Memory() > maxMemory {
-			return nil, ErrTooLarge
+		if to.Memory() > maxMemory {
+			return ErrTooLarge
 		}
 	}
-	return compacted, nil
+	return nil
 }
 
 type pieceReader struct {

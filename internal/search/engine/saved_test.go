@@ -49,11 +49,11 @@ func TestLoadReadsExactlyOneIndex(t *testing.T) {
 	x := sampleIndex()
 	saved := save(x)
 	r := bytes.NewReader(append(slices.Clone(saved), "rest"...))
-	loaded := must(Load(x.Definition(), fillFrom(r), math.MaxInt64, testRowBytes))
+	loaded := must(Load(x.Definition(), fillFrom(r), math.MaxInt64, testRowBytes, nil))
 	if r.Len() != len("rest") || !bytes.Equal(save(loaded), saved) {
 		t.Errorf("%d bytes are left, or the index has changed", r.Len())
 	}
-	if _, err := Load(x.Definition(), fillFrom(bytes.NewReader(saved)), x.Memory()/2, testRowBytes); !errors.Is(err, ErrTooLarge) {
+	if _, err := Load(x.Definition(), fillFrom(bytes.NewReader(saved)), x.Memory()/2, testRowBytes, nil); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("loading above the limit: %v", err)
 	}
 }

@@ -58,6 +58,8 @@ type Status struct {
 	Known   bool          `json:"known"`
 	Indexes []IndexStatus `json:"indexes"` // sorted by name, without dropped ones
 	Memory  int64         `json:"memory"`  // bytes that the process uses
+	// FileBytes is the size of the file for values outside the heap. Memory does not include its cached pages.
+	FileBytes int64 `json:"file_bytes,omitempty"`
 	// Room is the sum of the indexes' Bytes above which the indexer frees one.
 	Room int64 `json:"room"`
 	// StoreError is why the indexer can't follow the store. It is empty while it can.

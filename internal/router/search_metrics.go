@@ -12,6 +12,7 @@ var (
 	searchIndexes  = newDesc("search_indexes", "Search indexes that this router's indexer knows.")
 	searchMemory   = newDesc("search_memory_bytes", "Memory used by the indexer's process.")
 	searchLimit    = newDesc("search_memory_limit_bytes", "The limit on ds_search_memory_bytes, from --search-memory; 0 = there is no index.")
+	searchFile     = newDesc("search_file_bytes", "Disk space of the vectors and texts that the indexer keeps outside its memory.")
 	searchRestarts = newDesc("search_restarts_total", "Restarts of the indexer after a failure.")
 
 	indexDocuments = newDesc("search_index_documents", "Documents in the index.", "index")
@@ -32,7 +33,7 @@ func NewSearchCollector(cfg *Config) prometheus.Collector { return searchCollect
 
 func (searchCollector) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		searchState, searchIndexes, searchMemory, searchLimit, searchRestarts,
+		searchState, searchIndexes, searchMemory, searchLimit, searchFile, searchRestarts,
 		indexDocuments, indexBytes, indexFailures, indexProgress,
 	} {
 		to <- d
@@ -52,6 +53,7 @@ func emitSearch(to chan<- prometheus.Metric, state children.IndexerState, limit 
 	emit(to, searchIndexes, prometheus.GaugeValue, float64(s.Count))
 	emit(to, searchMemory, prometheus.GaugeValue, float64(s.Memory))
 	emit(to, searchLimit, prometheus.GaugeValue, float64(s.Limit))
+	emit(to, searchFile, prometheus.GaugeValue, float64(s.FileBytes))
 	emit(to, searchRestarts, prometheus.CounterValue, float64(state.Restarts))
 	for _, x := range s.Indexes {
 		emit(to, indexDocuments, prometheus.GaugeValue, float64(x.Documents), x.Name)

@@ -20,6 +20,7 @@ func evaluateIndexer(state children.IndexerState, limit int64) *health.Search {
 	f := health.SearchFacts{
 		Down: state.Phase == children.IndexerFailed, Cause: state.Cause, Restarts: state.Restarts, RecentFailures: state.RecentFailures,
 		StoreError: report.StoreError, Memory: report.Memory, Limit: limit, Room: report.Room, Known: report.Known,
+		FileBytes: report.FileBytes,
 	}
 	for i := range report.Indexes {
 		x := &report.Indexes[i]

@@ -81,7 +81,11 @@ func printFigures(out io.Writer, r *health.Report) {
 		fmt.Fprintln(out, describeJobs(r.Jobs))
 	}
 	if s := r.Search; s != nil {
-		fmt.Fprintf(out, "search: %s of %s memory\n", formatSize(s.Memory), formatSize(s.Limit))
+		var disk string
+		if s.FileBytes > 0 {
+			disk = ", " + formatSize(s.FileBytes) + " on disk"
+		}
+		fmt.Fprintf(out, "search: %s of %s memory%s\n", formatSize(s.Memory), formatSize(s.Limit), disk)
 	}
 	switch {
 	case r.Backup == nil, *r.Backup == 0 && r.Archive != nil:

@@ -22,6 +22,7 @@ func searchSection(s *health.Search) *infoSection {
 		{"search_number_of_indexes", n(s.Count)}, {"search_used_memory_indexes", n(s.Bytes)},
 		{"search_errors_indexing_failures", n(s.Failures)},
 		{"search_state", string(s.State)}, {"search_indexer_memory", n(s.Memory)},
+		{"search_file_bytes", n(s.FileBytes)},
 	}
 	for i, x := range s.Indexes {
 		value := fmt.Sprintf("name=%s,state=%s,percent=%d,documents=%d,bytes=%d,failures=%d",

@@ -15,6 +15,8 @@ type Search struct {
 	Memory   int64       `json:"memory"`   // bytes that the indexer's process uses
 	Limit    int64       `json:"limit"`    // --search-memory, in bytes
 	Restarts int64       `json:"restarts"` // of the indexer, after failures
+	// FileBytes is the disk space of the values that the indexer keeps outside its memory.
+	FileBytes int64 `json:"file_bytes"`
 
 	// These cover all indexes. They are 0 until the indexer has read the definitions.
 	Count    int64 `json:"count"`
@@ -79,6 +81,7 @@ type SearchFacts struct {
 	StoreError     string // why the indexer can't follow the store; empty if it can
 
 	Memory, Limit int64 // see Search
+	FileBytes     int64 // see Search
 	Room          int64 // bytes that all indexes may use; 0 = unknown
 
 	Known   bool    // the indexer has read the definitions
@@ -100,6 +103,7 @@ func EvaluateSearch(f *SearchFacts) *Search {
 		return nil
 	}
 	s := &Search{State: SearchReady, Memory: f.Memory, Limit: f.Limit, Restarts: f.Restarts, Count: int64(len(f.Indexes))}
+	s.FileBytes = f.FileBytes
 	for _, x := range f.Indexes {
 		s.Bytes += x.Bytes
 		s.Failures += x.Failures

@@ -126,6 +126,7 @@ func (s *indexer) run(ctx context.Context, link *indexerlink.Child, cancel func(
 	cancel()
 	tasks.Wait()
 	s.workers.Wait()
+	s.shelf.allowReadAhead() // the router waits only briefly for this save
 	s.saveRows(context.WithoutCancel(ctx), 0)
 }
 

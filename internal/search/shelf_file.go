@@ -68,6 +68,13 @@ func openShelf(path string) (*shelfFile, error) {
 	return &shelfFile{file: file, mapped: mapped, hasRoom: newRoomCheck(filepath.Dir(path))}, nil
 }
 
+// allowReadAhead speeds up reading all values, at the expense of the other pages in the cache.
+func (s *shelfFile) allowReadAhead() {
+	if s.file != nil {
+		_ = unix.Madvise(s.mapped, unix.MADV_NORMAL) // a hint
+	}
+}
+
 // close ends all copies.
 func (s *shelfFile) close() {
 	if s.file != nil {

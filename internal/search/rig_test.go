@@ -60,7 +60,12 @@ func (r *rig) askAs(ctx context.Context, patterns, command string) respcodec.Rep
 		argv[i] = bytes.ReplaceAll(argv[i], []byte("␣"), []byte(" "))
 	}
 	request := indexerlink.AppendRequest(nil, false, math.MaxInt32, strings.Fields(patterns), name, argv)
-	encoded, err := r.parent.Ask(ctx, request, func(int) error { return nil })
+	var encoded []byte
+	end, err := r.parent.Ask(ctx, request, func(slice []byte) error {
+		encoded = append(encoded, slice...)
+		return nil
+	})
+	encoded = append(encoded, end...)
 	if err != nil {
 		return respcodec.Reply{Kind: '-', Text: err.Error()}
 	}

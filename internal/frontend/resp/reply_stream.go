@@ -10,7 +10,7 @@ import (
 
 // A long reply, such as HGETALL of a million fields, arrives as a snapshot. Once it is next to be sent, the
 // session reads it in slices, as fast as the client does. So it costs neither memory nor a pause. Later
-// replies and push messages wait behind it.
+// replies and push messages wait behind it. A long reply of the indexer takes the same path, in encoded slices.
 //
 // The header announces the number of elements. An error after that can only close the connection.
 
@@ -18,8 +18,9 @@ import (
 type replyStream struct {
 	snapshot    uint64
 	kind        command.Kind
-	sent, total int64 // elements, pairs, or the bytes of a string
-	requested   bool  // a slice is on its way
+	sent, total int64  // elements, pairs, or the bytes of a string
+	requested   bool   // a slice is on its way
+	fetch       func() // requests a slice from the indexer; nil for a snapshot
 }
 
 // headStream returns the long reply that is next to be sent, or nil.
@@ -42,11 +43,15 @@ func (s *Session) WantsSlice() bool {
 	return st != nil && !st.requested
 }
 
-// RequestSlice appends the request for the next slice of a long reply to in. Call it when WantsSlice is true
-// and the client has read most of the output.
+// RequestSlice requests the next slice of a long reply, and appends to in what the core must do for it. Call it
+// when WantsSlice is true and the client has read most of the output.
 func (s *Session) RequestSlice(in []step.Input) []step.Input {
 	st := s.replies.headStream()
 	st.requested = true
+	if st.fetch != nil {
+		st.fetch()
+		return in
+	}
 	return append(in, step.Input{
 		Kind: step.InRequest, Op: step.OpReadSnapshot, Conn: s.client.id, Tag: s.replies.head << partBits,
 		Token: st.snapshot, Args: command.Args{N: st.sent, M: math.MaxInt32}, CloseAtEnd: true,
@@ -61,7 +66,7 @@ func (s *Session) completeSlice(seq uint64, res response) (reserved int) {
 		sl.stream = nil
 		return s.finishCommand(seq, res)
 	case failed:
-		q.truncated, s.client.quitting = true, true
+		s.truncateStream()
 		return 0
 	}
 	var shared []byte
@@ -74,11 +79,25 @@ func (s *Session) completeSlice(seq uint64, res response) (reserved int) {
 		return len(shared)
 	}
 	s.requests.window.inFlight -= int(sl.values)
-	s.stats.countReply(sl.cmd, []byte(okReply), sl.start) // a string's last slice may look like an error
+	s.finishStream()
+	return len(shared)
+}
+
+// finishStream ends the command whose last slice is in the output.
+func (s *Session) finishStream() {
+	q := &s.replies
+	sl := q.at(q.head)
+	s.stats.countReply(sl.cmd, []byte(okReply), sl.start) // the last slice may look like an error
 	q.pop()
 	s.deliverDeferred()
 	q.drainFinished()
-	return len(shared)
+}
+
+// truncateStream ends the session in the middle of a long reply.
+func (s *Session) truncateStream() {
+	s.replies.headStream().requested = true
+	s.replies.truncated = true
+	s.client.quitting = true
 }
 
 // appendAggregateSlice adds the next elements to the output, and returns the part that it has not copied.

@@ -3,7 +3,7 @@ package respserver
 import (
 	"context"
 	"errors"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -17,17 +17,12 @@ import (
 )
 
 // One goroutine relays each FT.* command to the indexer. The command stays pending in its session meanwhile, so the
-// request budget counts it, and its reply passes the ReadIndex gate like any other.
+// request budget counts it, and its reply passes the ReadIndex gate like any other. A long reply stays in the indexer,
+// and the connection requests it in slices, as it does with those of the core.
 
-const (
-	// SearchStopTimeout is how long a stop waits for the indexer's replies. It is below the time that a handover gives
-	// to clients, so a command that waits for an index gets an error and not a closed connection.
-	SearchStopTimeout = 250 * time.Millisecond
-	// replyRoomTimeout is how long a reply waits in the indexer for the reply budget. It exceeds the time in which
-	// clients that have stopped reading lose their share of that.
-	replyRoomTimeout = 10 * time.Second
-	replyRoomPoll    = 5 * time.Millisecond
-)
+// SearchStopTimeout is how long a stop waits for the indexer's replies. It is below the time that a handover gives
+// to clients, so a command that waits for an index gets an error and not a closed connection.
+const SearchStopTimeout = 250 * time.Millisecond
 
 // Indexer is the process that answers FT.*. Its methods are safe for concurrent use.
 type Indexer interface {
@@ -35,7 +30,7 @@ type Indexer interface {
 	IsRunning() bool
 	// Ask starts a process if there is none, and then acts like indexerlink.Parent.Ask. If no process takes the
 	// command within a few seconds, the error wraps ErrNoIndexer.
-	Ask(ctx context.Context, request []byte, reserve func(size int) error) (reply []byte, err error)
+	Ask(ctx context.Context, request []byte, relay func(slice []byte) error) (reply []byte, err error)
 }
 
 // ErrNoIndexer means that a command was not sent to the indexer.
@@ -46,18 +41,12 @@ type refusal string
 
 func (r refusal) Error() string { return string(r) }
 
-const (
-	errNoReplyRoom = refusal("BUSY the replies of other clients leave no memory for this one; try again, or use a smaller LIMIT")
-	errClientLeft  = refusal("ERR the search was canceled, because the client has closed its side of the connection")
-)
+const errClientLeft = refusal("ERR the search was canceled, because the client has closed its side of the connection")
 
 // searches is what the relayed commands share.
 type searches struct {
 	ctx    context.Context // ends when a stop has no more time for them
 	cancel context.CancelCauseFunc
-	// charging is held to reserve memory for a reply, and to turn that into its connection's charge. Otherwise another
-	// reply could take the memory in between. Lock order: charging, then the connection's.
-	charging sync.Mutex
 }
 
 func (s *searches) init() { s.ctx, s.cancel = context.WithCancelCause(context.Background()) }
@@ -75,12 +64,12 @@ func (h *host) StartSearch(r resp.SearchRequest) bool {
 		return false
 	}
 	relay := &searchRelay{
-		conn: c, writes: r.Command.Writes(), withoutIndexes: replyWithoutIndexes(r),
+		conn: c, writes: r.Command.Writes(), withoutIndexes: replyWithoutIndexes(r), sliceDue: make(chan struct{}, 1),
 		request: indexerlink.AppendRequest(nil, r.Resp3, int(s.replies.longest), r.Patterns, r.Command.Name, r.Args),
 	}
 	ctx, cancel := context.WithCancelCause(s.searches.ctx)
 	if !relay.writes {
-		c.mu.cancelSearch = func() { cancel(errClientLeft) } // the calling session holds the lock
+		c.mu.cancelSearch = func() { relay.cancelUnlessBegun(cancel) } // the calling session holds the lock
 	}
 	go func() {
 		defer s.helpers.Done()
@@ -119,8 +108,16 @@ type searchRelay struct {
 	conn           *Conn
 	request        []byte // encoded
 	writes         bool
-	withoutIndexes []byte // see replyWithoutIndexes
-	reserved       int64  // bytes of the reply budget
+	withoutIndexes []byte      // see replyWithoutIndexes
+	begun          atomic.Bool // a slice of the reply has arrived
+	sliceDue       chan struct{}
+}
+
+// cancelUnlessBegun lets a client that has closed only its own side read a long reply to the end.
+func (r *searchRelay) cancelUnlessBegun(cancel context.CancelCauseFunc) {
+	if !r.begun.Load() {
+		cancel(errClientLeft)
+	}
 }
 
 // fetchReply asks the indexer, unless that would start one for a store without indexes.
@@ -135,61 +132,56 @@ func (r *searchRelay) fetchReply(ctx context.Context) ([]byte, error) {
 			return r.withoutIndexes, nil
 		}
 	}
-	reply, err := s.cfg.Indexer.Ask(ctx, r.request, func(size int) error { return r.reserve(ctx, int64(size)) })
+	reply, err := s.cfg.Indexer.Ask(ctx, r.request, func(slice []byte) error { return r.relaySlice(ctx, slice) })
 	if err != nil && r.writes && !errors.Is(err, ErrNoIndexer) {
 		return nil, refusal(fault.Unknown.Text() + ": the indexer has not replied")
 	}
 	return reply, err
 }
 
-// reserve waits until the reply budget has room for a long reply.
-func (r *searchRelay) reserve(ctx context.Context, size int64) error {
-	s := r.conn.server
-	if size > s.replies.longest {
-		return refusal("ERR the reply exceeds the size limit: use a smaller LIMIT")
+// relaySlice sends a slice of a long reply, and waits until the connection requests the next one.
+func (r *searchRelay) relaySlice(ctx context.Context, slice []byte) error {
+	r.begun.Store(true)
+	r.continueCommand(slice)
+	r.flush()
+	select {
+	case <-r.sliceDue:
+		return nil
+	case <-r.conn.out.Done():
+		return errClientLeft
+	case <-ctx.Done():
+		return context.Cause(ctx)
 	}
-	for timeout := time.After(replyRoomTimeout); !r.tryReserve(size); {
-		r.conn.mu.Lock()
-		r.conn.mu.lackedWindow = true // see checkReplyWait
-		r.conn.mu.Unlock()
-		select {
-		case <-time.After(replyRoomPoll):
-		case <-timeout:
-			return errNoReplyRoom
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
-	return nil
 }
 
-func (r *searchRelay) tryReserve(size int64) bool {
-	s := r.conn.server
-	s.searches.charging.Lock()
-	defer s.searches.charging.Unlock()
-	granted := s.replies.reserve(size)
-	if granted {
-		r.reserved += size
-	}
-	return granted
+func (r *searchRelay) continueCommand(slice []byte) {
+	c := r.conn
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.session.ContinueSearch(slice, r.requestSlice)
+	c.collectLocked()
 }
 
-// deliver sends the client the reply, or else the error.
+// requestSlice does not block, because a session requests each slice once.
+func (r *searchRelay) requestSlice() { r.sliceDue <- struct{}{} }
+
+// deliver sends the client the end of the reply, or else the error.
 func (r *searchRelay) deliver(reply []byte, err error) {
 	r.completeCommand(reply, err)
+	r.flush()
+}
+
+func (r *searchRelay) flush() {
 	var writes netpoll.WriteBatch
 	r.conn.Flush(&writes)
 	writes.Write()
 }
 
 func (r *searchRelay) completeCommand(reply []byte, err error) {
-	c, s := r.conn, r.conn.server
-	s.searches.charging.Lock()
-	defer s.searches.charging.Unlock()
+	c := r.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.cancelSearch = nil
-	s.replies.used.Add(-r.reserved)
 	switch text, isRefusal := errors.AsType[refusal](err); {
 	case isRefusal:
 		c.mu.session.FailSearch(string(text))

@@ -1,10 +1,10 @@
 package respserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"strings"
 	"sync/atomic"
@@ -31,24 +31,36 @@ type question struct {
 	ctx     context.Context
 	replies chan string
 	fails   chan error
+	relayed atomic.Int64 // bytes
 }
 
 func (x *fakeIndexer) IsRunning() bool { return x.running.Load() }
 
-func (x *fakeIndexer) Ask(ctx context.Context, _ []byte, reserve func(int) error) ([]byte, error) {
-	q := &question{ctx, make(chan string, 1), make(chan error, 1)}
+func (x *fakeIndexer) Ask(ctx context.Context, _ []byte, relay func([]byte) error) ([]byte, error) {
+	q := &question{ctx: ctx, replies: make(chan string, 1), fails: make(chan error, 1)}
 	x.asked <- q
 	select {
 	case reply := <-q.replies:
-		if len(reply) <= indexerlink.InlineReply {
-			return []byte(reply), nil
-		}
-		return []byte(reply), reserve(len(reply))
+		return q.relayStart([]byte(reply), relay)
 	case err := <-q.fails:
 		return nil, err
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
+}
+
+// relayStart relays all slices but the last, and returns that.
+func (q *question) relayStart(reply []byte, relay func([]byte) error) ([]byte, error) {
+	for ; len(reply) > indexerlink.SliceBytes; reply = reply[indexerlink.SliceBytes:] {
+		q.relayed.Add(indexerlink.SliceBytes)
+		if err := cmp.Or(relay(reply[:indexerlink.SliceBytes]), context.Cause(q.ctx)); err != nil {
+			return nil, err
+		}
+		if len(q.fails) > 0 {
+			return nil, <-q.fails
+		}
+	}
+	return reply, nil
 }
 
 func startSearchPort(t *testing.T, adjust func(*Config)) (*Server, *fakeIndexer) {
@@ -149,35 +161,6 @@ func TestSearchWaitsForReadIndex(t *testing.T) {
 	k.wantNothing()
 	yes()
 	k.want("+found")
-}
-
-// A long reply stays in the indexer while unread ones fill the budget. Short ones pass it.
-func TestLongSearchRepliesStayWithinTheBudget(t *testing.T) {
-	const size = 16 << 20 // far above the buffers of a socket
-	s, x := startSearchPort(t, func(c *Config) {
-		c.Settings.ReplyBytes, c.Limits.MaxReply, c.StallTimeoutUnderPressure = 1<<20, size, c.StallTimeout
-	})
-	long := "+" + strings.Repeat("x", size-len("+\r\n")) + "\r\n"
-	ask := func(reply string) *testClient {
-		k := dial(t, s)
-		k.send("FT.SEARCH i *\r\n")
-		(<-x.asked).replies <- reply
-		return k
-	}
-	slow := ask(long)
-	require.Success(t)(slow.in.Peek(1))
-	waiting := ask(long)
-	ask("+short\r\n").want("+short")
-	waiting.wantNothing()
-	if used := s.Stats().ReplyBytes; used < size/2 || used > size {
-		t.Errorf("%d bytes are charged for a reply of %d", used, size)
-	}
-	for _, k := range []*testClient{slow, waiting} {
-		require.Success(t)(io.CopyN(io.Discard, k.in, size))
-		k.expect("PING", "+PONG")
-	}
-	ask("+" + long).want("-ERR the reply exceeds the size limit: use a smaller LIMIT")
-	require.Eventually(t, "an unused budget", func() bool { return s.Stats().ReplyBytes == 0 })
 }
 
 func TestStopEndsASearchThatWaits(t *testing.T) {

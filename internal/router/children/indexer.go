@@ -123,7 +123,7 @@ func (x *Indexer) isNeededLocked() bool {
 }
 
 // Ask implements respserver.Indexer. It never repeats a command for the next process, which it might end too.
-func (x *Indexer) Ask(ctx context.Context, request []byte, reserve func(size int) error) ([]byte, error) {
+func (x *Indexer) Ask(ctx context.Context, request []byte, relay func(slice []byte) error) ([]byte, error) {
 	x.beginCommand()
 	defer x.endCommand()
 	link, running, err := x.awaitLink(ctx)
@@ -133,7 +133,7 @@ func (x *Indexer) Ask(ctx context.Context, request []byte, reserve func(size int
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(running, func() { cancel(fmt.Errorf("the indexer has not replied: %w", context.Cause(running))) })()
-	return link.Ask(ctx, request, reserve)
+	return link.Ask(ctx, request, relay)
 }
 
 func (x *Indexer) beginCommand() {

@@ -2,7 +2,6 @@ package indexerlink
 
 import (
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -21,18 +20,6 @@ type Child struct {
 		sync.Mutex
 		calls map[uint64]*Call
 	}
-}
-
-// Call is a request that awaits its reply.
-type Call struct {
-	Request
-	// Context ends when the client has left, the link has failed, or Reply has returned.
-	Context context.Context
-
-	child   *Child
-	id      uint64
-	cancel  context.CancelFunc
-	fetched chan struct{}
 }
 
 // Inherit returns the link of a process that a router has started as its indexer.
@@ -83,7 +70,7 @@ func (c *Child) readCall(ctx context.Context, h header) (*Call, error) {
 	if err != nil {
 		return nil, err
 	}
-	call := &Call{Request: request, child: c, id: h.id, fetched: make(chan struct{})}
+	call := &Call{Request: request, child: c, id: h.id, fetched: make(chan struct{}, 1)}
 	call.Context, call.cancel = context.WithCancel(ctx)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -91,24 +78,24 @@ func (c *Child) readCall(ctx context.Context, h header) (*Call, error) {
 	return call, nil
 }
 
-// signalCall handles a fetch or a cancel. Either is the last frame that matters to its call.
+// signalCall handles a fetch or a cancel.
 func (c *Child) signalCall(h header) {
-	call := c.removeCall(h.id)
-	switch {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch call := c.mu.calls[h.id]; {
 	case call == nil:
-	case h.kind == kindFetch:
-		close(call.fetched)
+	case h.kind == kindFetch && len(call.fetched) == 0:
+		call.fetched <- struct{}{}
 	default:
 		call.cancel()
+		delete(c.mu.calls, h.id)
 	}
 }
 
-func (c *Child) removeCall(id uint64) *Call {
+func (c *Child) removeCall(id uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	call := c.mu.calls[id]
 	delete(c.mu.calls, id)
-	return call
 }
 
 // Report sends the indexer's status. The router replaces an indexer whose reports have ended.
@@ -122,20 +109,3 @@ func (c *Child) Report(s Status) error {
 
 // Close closes the link, which ends Serve.
 func (c *Child) Close() error { return c.frames.conn.Close() }
-
-// Reply sends one complete value in the request's protocol, which may be an error. Call it at most once. Above
-// InlineReply, it blocks until the router has memory for the reply or the call's context ends. A failure of
-// the link is reported by Serve.
-func (c *Call) Reply(reply []byte) {
-	defer c.cancel()
-	defer c.child.removeCall(c.id)
-	if len(reply) > InlineReply {
-		_ = c.child.frames.write(kindOffer, c.id, binary.LittleEndian.AppendUint64(nil, uint64(len(reply))))
-		select {
-		case <-c.fetched:
-		case <-c.Context.Done():
-			return
-		}
-	}
-	_ = c.child.frames.write(kindReply, c.id, reply)
-}

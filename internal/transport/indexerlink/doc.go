@@ -6,10 +6,11 @@
 // A frame has a kind (1 byte), the ID of a request (8 bytes), the length of its body (4 bytes), and the body:
 //
 //	router to indexer   request   a client's command
-//	                    fetch     the router has reserved memory for an offered reply
+//	                    fetch     the client is ready for the next slice of a reply
 //	                    cancel    the client has left; nothing more is expected for this request
-//	indexer to router   reply     the reply, as the client gets it
-//	                    offer     the size of a reply above InlineReply, which the indexer keeps until it is fetched
+//	indexer to router   slice     the next SliceBytes of a reply, whose rest the indexer keeps until it is fetched
+//	                    reply     a short reply or the end of a long one, as the client gets it
+//	                    abort     the indexer has dropped the rest of a reply
 //	                    status    a Status, which is also the sign of life
 //
 // The router always reads the link. A long reply waits in the indexer, so a client that does not read delays no

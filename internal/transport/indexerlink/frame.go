@@ -8,8 +8,10 @@ import (
 	"sync"
 )
 
-// InlineReply is the size in bytes up to which a reply is sent without an offer.
-const InlineReply = 16 << 10
+// SliceBytes is the most of a reply that one frame carries.
+const SliceBytes = 128 << 10
+
+const readBufferBytes = 32 << 10
 
 const headerBytes = 13
 
@@ -20,7 +22,8 @@ const (
 	kindFetch
 	kindCancel
 	kindReply
-	kindOffer
+	kindSlice
+	kindAbort
 	kindStatus
 )
 
@@ -38,7 +41,7 @@ type framer struct {
 }
 
 func newFramer(conn net.Conn) *framer {
-	return &framer{conn: conn, in: bufio.NewReaderSize(conn, 2*InlineReply)}
+	return &framer{conn: conn, in: bufio.NewReaderSize(conn, readBufferBytes)}
 }
 
 func (f *framer) write(k kind, id uint64, body []byte) error {

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"net"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/distributedstorage/ds/internal/test/require"
 )
@@ -38,16 +40,21 @@ type outcome struct {
 	err   error
 }
 
-func (l *testLink) ask(ctx context.Context, reserve func(int) error) chan outcome {
+// ask collects a reply. It calls pace after each slice but the last.
+func (l *testLink) ask(ctx context.Context, pace func() error) chan outcome {
 	result := make(chan outcome, 1)
 	go func() {
-		reply, err := l.parent.Ask(ctx, AppendRequest(nil, false, 1<<20, nil, "ft._list", nil), reserve)
-		result <- outcome{string(reply), err}
+		var start []byte
+		end, err := l.parent.Ask(ctx, AppendRequest(nil, false, 1<<20, nil, "ft._list", nil), func(slice []byte) error {
+			start = append(start, slice...)
+			return pace()
+		})
+		result <- outcome{string(start) + string(end), err}
 	}()
 	return result
 }
 
-var longReply = "+" + strings.Repeat("x", InlineReply) + "\r\n"
+var longReply = "+" + strings.Repeat("x", SliceBytes) + "\r\n"
 
 func TestRequestsKeepTheirBytes(t *testing.T) {
 	encoded := AppendRequest(nil, true, 7, []string{"a*", ""}, "ft.search", [][]byte{[]byte("\x00\r\n"), nil})
@@ -69,15 +76,12 @@ func TestRequestsKeepTheirBytes(t *testing.T) {
 	}
 }
 
-func TestReplyThatWaitsForMemoryDelaysNoOther(t *testing.T) {
+func TestReplyThatWaitsForItsClientDelaysNoOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newTestLink(t)
 		l.serveChild()
 		room := make(chan error)
-		long := l.ask(t.Context(), func(size int) error {
-			require.Equal(t, size, len(longReply))
-			return <-room
-		})
+		long := l.ask(t.Context(), func() error { return <-room })
 		go (<-l.calls).Reply([]byte(longReply))
 		synctest.Wait()
 		short := l.ask(t.Context(), nil)
@@ -98,7 +102,7 @@ func TestRepliesFindTheirRequestsInAnyOrder(t *testing.T) {
 		var results []chan outcome
 		var calls []*Call
 		begin := func() {
-			results = append(results, l.ask(t.Context(), func(int) error { return nil }))
+			results = append(results, l.ask(t.Context(), func() error { return nil }))
 			calls = append(calls, <-l.calls)
 		}
 		finish := func(i, size int) {
@@ -109,12 +113,49 @@ func TestRepliesFindTheirRequestsInAnyOrder(t *testing.T) {
 		for range 3 {
 			begin()
 		}
-		finish(0, InlineReply)
+		finish(0, SliceBytes)
 		begin() // while later requests are still open
-		finish(2, InlineReply+1)
+		finish(2, SliceBytes+1)
 		finish(3, 4)
-		finish(1, 3*InlineReply)
+		finish(1, 3*SliceBytes)
 		require.Equal(t, len(l.parent.mu.exchanges)+len(l.child.mu.calls), 0)
+	})
+}
+
+func TestPiecesArriveAsOneReply(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newTestLink(t)
+		l.serveChild()
+		for _, size := range []int{SliceBytes - 1, SliceBytes, SliceBytes + 1, 2 * SliceBytes, 3*SliceBytes + 2} {
+			for _, pieceBytes := range []int{7, SliceBytes - 1, SliceBytes, 2*SliceBytes + 1} {
+				reply := "+" + strings.Repeat("0123456789", size)[:size-3] + "\r\n"
+				pieces := slices.Collect(slices.Chunk([]byte(reply), pieceBytes))
+				result := l.ask(t.Context(), func() error { return nil })
+				(<-l.calls).Reply(slices.Concat([][]byte{nil}, pieces, [][]byte{nil})...)
+				require.Equal(t, <-result == outcome{reply: reply}, true)
+			}
+		}
+	})
+}
+
+func TestOnlyAStalledReplyIsAborted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newTestLink(t)
+		l.serveChild()
+		room := make(chan error)
+		result := l.ask(t.Context(), func() error { return <-room })
+		call := <-l.calls
+		go call.Reply([]byte(longReply), []byte(longReply))
+		<-time.After(2 * time.Second)
+		room <- nil
+		<-time.After(time.Second / 2)
+		call.AbortIfStalled(time.Second)
+		require.NoError(t, call.Context.Err())
+		<-time.After(time.Second)
+		call.AbortIfStalled(time.Second)
+		synctest.Wait()
+		room <- nil
+		require.ErrorIs(t, (<-result).err, ErrAborted)
 	})
 }
 
@@ -126,14 +167,14 @@ func TestEndOfTheLinkEndsAllRequests(t *testing.T) {
 		running := l.ask(t.Context(), nil)
 		call := <-l.calls
 		room := make(chan error)
-		offered := l.ask(t.Context(), func(int) error { return <-room })
+		begun := l.ask(t.Context(), func() error { return <-room })
 		go (<-l.calls).Reply([]byte(longReply)) // the bubble fails unless it returns
 		synctest.Wait()
 		require.NoError(t, l.parent.Close())
 		synctest.Wait()
 		close(room)
 		require.ErrorIs(t, call.Context.Err(), context.Canceled)
-		for _, result := range []chan outcome{running, offered, l.ask(t.Context(), nil)} {
+		for _, result := range []chan outcome{running, begun, l.ask(t.Context(), nil)} {
 			require.ErrorIs(t, (<-result).err, ErrClosed)
 		}
 	})
@@ -143,10 +184,10 @@ func TestIndexerLearnsOfAbandonedRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newTestLink(t)
 		l.serveChild()
-		full := errors.New("no memory")
-		refused := l.ask(t.Context(), func(int) error { return full })
+		gone := errors.New("the client has left")
+		refused := l.ask(t.Context(), func() error { return gone })
 		(<-l.calls).Reply([]byte(longReply)) // it returns, so the indexer can free the reply
-		require.ErrorIs(t, (<-refused).err, full)
+		require.ErrorIs(t, (<-refused).err, gone)
 
 		ctx, leave := context.WithCancel(t.Context())
 		left := l.ask(ctx, nil)
@@ -175,7 +216,7 @@ func TestRequestsToAHungIndexerCanBeCanceled(t *testing.T) {
 }
 
 func TestMalformedReplyEndsTheLink(t *testing.T) {
-	for name, body := range map[string]string{"long without an offer": longReply, "empty": "", "incomplete": "+OK"} {
+	for name, body := range map[string]string{"above a slice": longReply, "empty": "", "incomplete": "+OK"} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				l := newTestLink(t)

@@ -3,7 +3,6 @@ package indexerlink
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"net"
@@ -15,6 +14,9 @@ const maxStatusBytes = 16 << 20
 
 // ErrClosed means that the link has ended before the reply arrived. The indexer may have executed the command.
 var ErrClosed = errors.New("the indexer has ended")
+
+// ErrAborted means that the indexer has dropped the rest of a long reply: see Call.AbortIfStalled.
+var ErrAborted = errors.New("the indexer has dropped the reply")
 
 // Parent is the router's end of the link.
 type Parent struct {
@@ -36,9 +38,8 @@ type frame struct {
 
 // exchange is a request in progress.
 type exchange struct {
-	limit   int // bytes of the longest reply that may arrive; guarded by Parent.mu
-	offered chan int
-	replied chan []byte
+	answers chan frame // has room for a slice and the abort that may follow it
+	begun   bool       // a slice has arrived; only Serve uses it
 }
 
 // NewParent returns the router's end of the link over conn.
@@ -108,73 +109,91 @@ func (p *Parent) readStatus(h header, report func(Status)) error {
 	return nil
 }
 
-// readAnswer reads an offer or a reply.
+// readAnswer reads a frame that belongs to a request.
 func (p *Parent) readAnswer(h header) error {
-	x, limit := p.findExchange(h.id)
+	x := p.findExchange(h.id)
 	if x == nil { // it was canceled
 		_, err := p.frames.in.Discard(h.size)
 		return err
 	}
-	body, err := p.frames.readBody(h, limit)
-	switch {
-	case err != nil:
+	body, err := p.frames.readBody(h, SliceBytes)
+	if err != nil {
 		return err
-	case h.kind == kindReply && len(x.replied) == 0 && bytes.HasSuffix(body, []byte("\r\n")):
-		x.replied <- body
-	case h.kind == kindOffer && len(x.offered) == 0 && len(body) == 8:
-		x.offered <- int(binary.LittleEndian.Uint64(body))
-	default:
+	}
+	f := frame{h.kind, h.id, body}
+	if !x.accepts(f) {
 		return errMalformed
 	}
+	x.begun = true
+	x.answers <- f
 	return nil
 }
 
-func (p *Parent) findExchange(id uint64) (x *exchange, limit int) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	x = p.mu.exchanges[id]
-	if x == nil {
-		return nil, 0
+func (x *exchange) accepts(f frame) bool {
+	switch f.kind {
+	case kindAbort:
+		return len(x.answers) < cap(x.answers)
+	case kindSlice:
+		return len(x.answers) == 0 && len(f.body) > 0
+	case kindReply:
+		return len(x.answers) == 0 && (x.begun || bytes.HasSuffix(f.body, []byte("\r\n")))
 	}
-	return x, x.limit
+	return false
 }
 
-// Ask sends the result of AppendRequest, and returns the reply. Before it takes a reply above InlineReply, it
-// calls reserve, which may block or refuse. The request is canceled if reserve fails or ctx ends.
-func (p *Parent) Ask(ctx context.Context, request []byte, reserve func(size int) error) ([]byte, error) {
-	x := &exchange{limit: InlineReply, offered: make(chan int, 1), replied: make(chan []byte, 1)}
+func (p *Parent) findExchange(id uint64) *exchange {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.exchanges[id]
+}
+
+// Ask sends the result of AppendRequest, and returns the reply. Of a reply above SliceBytes, it returns only the last
+// slice. It passes the earlier ones to relay, which should block until the next one is wanted. The request is canceled
+// if relay fails or ctx ends.
+func (p *Parent) Ask(ctx context.Context, request []byte, relay func(slice []byte) error) ([]byte, error) {
+	x := &exchange{answers: make(chan frame, 2)}
 	id := p.addExchange(x)
 	defer p.removeExchange(id)
 	if err := p.send(ctx, frame{kindRequest, id, request}); err != nil {
 		return nil, err
 	}
-	reply, err := p.awaitReply(ctx, id, x, reserve)
+	reply, err := p.awaitReply(ctx, x, relay)
 	if err != nil {
 		go func() { _ = p.send(context.Background(), frame{kind: kindCancel, id: id}) }()
 	}
 	return reply, err
 }
 
-func (p *Parent) awaitReply(ctx context.Context, id uint64, x *exchange, reserve func(size int) error) ([]byte, error) {
+func (p *Parent) awaitReply(ctx context.Context, x *exchange, relay func(slice []byte) error) ([]byte, error) {
 	for {
-		select {
-		case reply := <-x.replied:
-			return reply, nil
-		case size := <-x.offered:
-			if err := reserve(size); err != nil {
-				return nil, err
-			}
-			p.mu.Lock()
-			x.limit = size
-			p.mu.Unlock()
-			_ = p.send(ctx, frame{kind: kindFetch, id: id}) // the other cases have its errors
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		case <-p.closed:
-			if len(x.replied) == 0 {
-				return nil, ErrClosed
-			}
+		f, err := p.awaitAnswer(ctx, x)
+		switch {
+		case err != nil:
+			return nil, err
+		case f.kind == kindReply:
+			return f.body, nil
+		case f.kind == kindAbort:
+			return nil, ErrAborted
 		}
+		fetch := frame{kind: kindFetch, id: f.id}
+		if err := relay(f.body); err != nil {
+			return nil, err
+		}
+		_ = p.send(ctx, fetch) // awaitAnswer has the same errors
+	}
+}
+
+func (p *Parent) awaitAnswer(ctx context.Context, x *exchange) (frame, error) {
+	select {
+	case f := <-x.answers:
+		return f, nil
+	case <-ctx.Done():
+		return frame{}, context.Cause(ctx)
+	case <-p.closed:
+		if len(x.answers) == 0 {
+			return frame{}, ErrClosed
+		}
+		return <-x.answers, nil
 	}
 }
 

@@ -10,7 +10,8 @@
 //     documents that came without a value. When the rows equal a cut, it takes a read lock for each request that may
 //     use that cut. So no request can lose a race against further changes.
 //   - A request (query.go) evaluates its query under that lock, releases it, and reads its hits (hits.go). If a
-//     hit has left the version of the cut, the request starts again with a new cut (neighbors.go).
+//     hit has left the version of the cut, the request starts again with a new cut (neighbors.go). Hits beyond
+//     the shared memory wait on the shelf (reply_shelf.go), and so does the reply until it is read (reply_output.go).
 //
 // After any break, the worker compares the rows' versions with a listing, and reads the keys that differ
 // (comparison.go). That one mechanism builds a new index, and repairs one after a failover, a flush, an overflow

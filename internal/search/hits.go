@@ -28,10 +28,10 @@ type resultPage struct {
 	now      int64
 	renderer *engine.Renderer
 	timer    *queryTimer
-	bytes    int64 // of the hits and their contents
+	bytes    int64 // of the hits and their contents, without those on the shelf
 
 	// The slices have one element for each hit, or none if the reply needs no document.
-	contents [][]byte            // nil until the hit's document is rendered
+	contents []stowed            // empty until the hit's document is rendered
 	sources  []*command.Document // those documents, without their content
 	recalled []*command.Document // documents from memory that are not rendered yet
 
@@ -58,38 +58,67 @@ func (r *request) recallDocuments(p, previous *resultPage) {
 			earlier[previous.Hits[i].Key] = i
 		}
 	}
-	p.contents = make([][]byte, len(p.Hits))
+	p.contents = make([]stowed, len(p.Hits))
 	p.sources = make([]*command.Document, len(p.Hits))
 	p.recalled = make([]*command.Document, len(p.Hits))
 	for i, h := range p.Hits {
 		if at, known := earlier[h.Key]; known && isAsOf(previous.sources[at], h.Version, p.now) {
 			p.setContent(i, previous.sources[at], previous.contents[at])
+			previous.contents[at] = stowed{}
 		} else if d := r.recent.get(h.Key); isAsOf(d, h.Version, p.now) {
 			p.recalled[i] = d
 		} else if d := neighbors[h.Key]; isAsOf(d, h.Version, p.now) {
 			p.recalled[i] = d
 		}
 	}
+	r.releasePage()
+	r.page = p
 }
 
-func (p *resultPage) setContent(hit int, d *command.Document, content []byte) {
+// releasePage frees the contents that the latest page still has.
+func (r *request) releasePage() {
+	if r.page == nil {
+		return
+	}
+	for i := range r.page.contents {
+		r.unstow(&r.page.contents[i])
+	}
+	r.page = nil
+}
+
+// writePage moves a complete page to the output.
+func (r *request) writePage(p *resultPage) error {
+	return p.WriteReply(&r.output, r.call.Resp3, r.getMaxReply(), func(hit int) error {
+		defer r.unstow(&p.contents[hit])
+		for _, piece := range p.contents[hit].pieces {
+			if _, err := r.output.Write(piece); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (p *resultPage) setContent(hit int, d *command.Document, content stowed) {
 	source := *d
 	source.Content = nil
 	p.sources[hit] = &source
 	p.contents[hit] = content
 	p.recalled[hit] = nil
-	p.bytes += int64(len(content))
+	p.bytes += content.heapBytes
 }
 
 // renderHit keeps what a hit shows of its document. It may run on the goroutine of a connection.
 func (r *request) renderHit(p *resultPage, hit int, d *command.Document) error {
 	p.timer.resume()
-	content, err := r.guard(func() ([]byte, error) { return p.renderer.Render(hit, d) })
+	rendered, err := r.guard(func() ([]byte, error) { return p.renderer.Render(hit, d) })
 	p.timer.pause()
 	if err != nil {
 		return finalError{err}
 	}
-	if err := r.memory.resize(p.bytes + int64(len(content))); err != nil {
+	content := r.stow(rendered, p.bytes)
+	if err := r.memory.resize(p.bytes + content.heapBytes); err != nil {
+		r.unstow(&content)
 		return err
 	}
 	p.setContent(hit, d, content)
@@ -132,7 +161,7 @@ func (r *request) readMissing(p *resultPage) error {
 			if err := r.renderHit(p, i, d); err != nil {
 				return err
 			}
-		} else if p.contents[i] == nil {
+		} else if p.sources[i] == nil {
 			missing = append(missing, i)
 		}
 	}

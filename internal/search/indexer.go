@@ -101,6 +101,7 @@ func newIndexer(st store, budget control.Budget, file *rowFile, note func(string
 	s.searchRows = (*engine.Index).Search
 	s.recent.generationBytes = budget.Recent
 	s.replies.sharedLimit = budget.Replies
+	s.replies.shelfLimit = maxShelvedReply
 	s.replies.large = make(chan struct{}, 1)
 	s.largePut = make(chan struct{}, 1)
 	s.scanCores = newScanCores()

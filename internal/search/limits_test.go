@@ -195,22 +195,20 @@ func TestPageWaitsForMemoryInTheMiddleOfItsReads(t *testing.T) {
 	})
 }
 
-func TestRepliesHaveTheProtocolAndTheLimitOfTheirClient(t *testing.T) {
+func TestRepliesHaveTheProtocolOfTheirClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := startRig(t, newFakeStore(1))
 		r.store.fill("a", 3)
 		r.create("a")
-		askInResp3 := func(maxReply int, name, args string) string {
-			request := indexerlink.AppendRequest(nil, true, maxReply, []string{"*"}, name, bytes.Fields([]byte(args)))
+		askInResp3 := func(name, args string) string {
+			request := indexerlink.AppendRequest(nil, true, []string{"*"}, name, bytes.Fields([]byte(args)))
 			reply, err := r.parent.Ask(t.Context(), request, nil)
 			require.NoError(t, err)
 			return string(reply)
 		}
-		require.Equal(t, askInResp3(1000, "ft._list", ""), "~1\r\n$1\r\na\r\n")
-		require.Equal(t, askInResp3(10_000, "ft.info", "a")[0], '%')
-		reply := askInResp3(1000, "ft.search", "a *")
+		require.Equal(t, askInResp3("ft._list", ""), "~1\r\n$1\r\na\r\n")
+		require.Equal(t, askInResp3("ft.info", "a")[0], '%')
+		reply := askInResp3("ft.search", "a *")
 		require.Equal(t, strings.Count(reply, "+extra_attributes\r\n%1\r\n"), 3)
-		require.Equal(t, askInResp3(len(reply), "ft.search", "a *"), reply)
-		require.Equal(t, askInResp3(len(reply)-1, "ft.search", "a *"), encodeError(engine.ErrReplyTooLarge.Error()))
 	})
 }

@@ -29,7 +29,7 @@ func (r *request) search(name string, args []string) ([]byte, error) {
 		}
 		err = r.loadDocuments(p)
 		if err == nil {
-			return p.AppendReply(nil, r.call.Resp3, p.contents, r.getMaxReply())
+			return nil, r.writePage(p)
 		}
 		if !errors.Is(err, errOutdated) {
 			return nil, err
@@ -40,7 +40,8 @@ func (r *request) search(name string, args []string) ([]byte, error) {
 	return nil, errOverloaded
 }
 
-func (r *request) getMaxReply() int { return int(min(int64(r.call.MaxReply), r.memory.limit)) }
+// getMaxReply returns the most that the request may have of its reply on the heap, and so the limit of one hit.
+func (r *request) getMaxReply() int { return int(min(r.memory.limit, maxShelvedReply)) }
 
 // evaluate runs the query at a new cut. It takes documents from the previous attempt, which may be nil, and from
 // the recent ones. The latter happens under the lock, before the next change replaces them.

@@ -3,10 +3,16 @@ package search
 import (
 	"errors"
 	"sync/atomic"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/transport/indexerlink"
 )
 
+// stallTimeout is how long a client may stop reading a reply for whose memory another request waits, as in the router.
+const stallTimeout = time.Second
+
 var (
-	errReplyTooLarge  = errors.New("ERR this page is too large for --search-memory: use a smaller LIMIT, or RETURN fewer fields")
+	errReplyTooLarge  = errors.New("ERR this page is too large for --search-memory and the disk: use a smaller LIMIT, or RETURN fewer fields")
 	errSearchTooLarge = errors.New("ERR this search is too large for --search-memory: use a smaller LIMIT or K, or fewer terms and patterns")
 	// errCrowded means that a request must wait for its turn to hold a large reply.
 	errCrowded = errors.New("the memory for replies is in use")
@@ -18,6 +24,11 @@ type replyMemory struct {
 	sharedLimit int64
 	shared      atomic.Int64
 	large       chan struct{} // has an element while a request holds a large reply
+	// sender is the call of that request, while its client reads the reply.
+	sender atomic.Pointer[indexerlink.Call]
+
+	shelfLimit int64 // for one request
+	shelved    atomic.Int64
 }
 
 // allowance is the memory of one request.
@@ -50,6 +61,30 @@ func (a *allowance) resize(bytes int64) error {
 	return nil
 }
 
+// fitsHalfShare reports whether the requests would use at most half of the shared memory if this one held some bytes.
+// Replies that could be on the shelf leave the other half to evaluations, which unread replies must not delay.
+func (a *allowance) fitsHalfShare(bytes int64) bool {
+	others := a.memory.shared.Load()
+	if !a.large {
+		others -= a.bytes
+	}
+	return others+bytes <= a.memory.sharedLimit/2
+}
+
+// leaveTurn moves a large request with some bytes back to the shared memory, if that has room.
+func (a *allowance) leaveTurn(bytes int64) {
+	if !a.large {
+		return
+	}
+	if a.memory.shared.Add(bytes) > a.memory.sharedLimit {
+		a.memory.shared.Add(-bytes)
+		return
+	}
+	a.bytes = bytes
+	a.large = false
+	<-a.memory.large
+}
+
 // limitMemory sets the most that the request may hold.
 func (r *request) limitMemory() {
 	r.mu.Lock()
@@ -59,12 +94,26 @@ func (r *request) limitMemory() {
 
 // awaitTurn waits until the request may hold a large amount. It must have no view, for which the request before it
 // might wait.
-func (r *request) awaitTurn() error {
-	if err := r.acquire(r.replies.large); err != nil {
-		return err
+func (r *request) awaitTurn() (err error) {
+	for err == nil {
+		select {
+		case r.replies.large <- struct{}{}:
+			r.memory.becomeLarge()
+			return nil
+		case <-r.ticker.C:
+			r.replies.abortStalledSender()
+			err = r.countTick(nil)
+		case <-r.call.Context.Done():
+			err = errClientGone
+		}
 	}
-	r.memory.becomeLarge()
-	return nil
+	return err
+}
+
+func (m *replyMemory) abortStalledSender() {
+	if call := m.sender.Load(); call != nil {
+		call.AbortIfStalled(stallTimeout)
+	}
 }
 
 // becomeLarge must follow a send on memory.large.

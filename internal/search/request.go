@@ -20,6 +20,10 @@ type request struct {
 	*indexer
 	call   *indexerlink.Call
 	memory allowance
+	// output is the start of a successful reply. What the command returns is the rest.
+	output  replyOutput
+	page    *resultPage // the latest one with contents
+	shelved int64       // bytes of output and page
 
 	ticker *time.Ticker // see waitTick
 	// The time that the request has waited in total, and for an obstacle in particular.
@@ -31,12 +35,17 @@ func (s *indexer) answer(call *indexerlink.Call) {
 	r := &request{indexer: s, call: call, memory: allowance{memory: &s.replies}, ticker: time.NewTicker(waitTick)}
 	defer r.ticker.Stop()
 	defer r.memory.release()
-	reply, err := r.guard(r.execute)
+	r.output.request = r
+	defer r.unstow(&r.output.full)
+	end, err := r.guard(r.execute)
+	r.releasePage()
 	s.shelf.assertIntact()
-	if err != nil {
-		reply = encode.Error(nil, err.Error())
+	if err == nil {
+		err = r.sendReply(end)
 	}
-	call.Reply(reply)
+	if err != nil {
+		call.Reply(encode.Error(nil, err.Error()))
+	}
 }
 
 // guard turns a panic into an error. That is safe, because a request changes no row and unlocks by defer.

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"math"
 	"net"
 	"strings"
 	"sync"
@@ -59,7 +58,7 @@ func (r *rig) askAs(ctx context.Context, patterns, command string) respcodec.Rep
 	for i := range argv {
 		argv[i] = bytes.ReplaceAll(argv[i], []byte("␣"), []byte(" "))
 	}
-	request := indexerlink.AppendRequest(nil, false, math.MaxInt32, strings.Fields(patterns), name, argv)
+	request := indexerlink.AppendRequest(nil, false, strings.Fields(patterns), name, argv)
 	var encoded []byte
 	end, err := r.parent.Ask(ctx, request, func(slice []byte) error {
 		encoded = append(encoded, slice...)

@@ -65,7 +65,7 @@ func (h *host) StartSearch(r resp.SearchRequest) bool {
 	}
 	relay := &searchRelay{
 		conn: c, writes: r.Command.Writes(), withoutIndexes: replyWithoutIndexes(r), sliceDue: make(chan struct{}, 1),
-		request: indexerlink.AppendRequest(nil, r.Resp3, int(s.replies.longest), r.Patterns, r.Command.Name, r.Args),
+		request: indexerlink.AppendRequest(nil, r.Resp3, r.Patterns, r.Command.Name, r.Args),
 	}
 	ctx, cancel := context.WithCancelCause(s.searches.ctx)
 	if !relay.writes {

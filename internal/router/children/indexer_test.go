@@ -131,7 +131,7 @@ func (r *indexerRig) setIndexes(exist bool) {
 }
 
 func (r *indexerRig) ask() error {
-	_, err := r.Ask(context.Background(), indexerlink.AppendRequest(nil, false, 1, nil, "ft._list", nil), nil)
+	_, err := r.Ask(context.Background(), indexerlink.AppendRequest(nil, false, nil, "ft._list", nil), nil)
 	return err
 }
 

@@ -4,7 +4,7 @@
 // ParseDefinition parses FT.CREATE, and New returns an empty Index for the result. Index.Put turns a document into a
 // row, which has the key, its version and the values of the indexed fields, but not the document. ParseQuery parses
 // FT.SEARCH, and Index.Search returns a Result that shares no memory with the index. The caller reads the documents
-// of its hits, passes them through a Renderer, and calls Result.AppendReply.
+// of its hits, passes them through a Renderer, and calls Result.WriteReply.
 //
 // A result depends only on the documents and the time. It does not depend on the order of the calls that built the
 // index, or on whether expired rows were removed. So all routers return the same pages. Nothing is approximated:

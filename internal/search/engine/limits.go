@@ -33,7 +33,7 @@ const (
 var (
 	// ErrTimeout is Redis' error for a search that took too long, for a stop function to return.
 	ErrTimeout = errors.New("Timeout limit was reached") //lint:ignore ST1005 Clients know this text.
-	// ErrReplyTooLarge is returned by Result.AppendReply.
+	// ErrReplyTooLarge is returned by a Renderer.
 	ErrReplyTooLarge = errors.New("ERR the reply is too large: use a smaller LIMIT, or RETURN fewer fields")
 	// ErrTooLarge is returned by Load and Index.Compact.
 	ErrTooLarge = errors.New("the saved index exceeds the memory limit")

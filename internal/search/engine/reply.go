@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"io"
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
@@ -13,39 +14,49 @@ func (r *Result) NeedsDocuments() bool {
 	return !q.noContent && (q.allHashFields || slices.ContainsFunc(q.outputs, readsDocument))
 }
 
-// AppendReply appends the reply of FT.SEARCH. If NeedsDocuments is true, contents must have the result of a Renderer
-// for each hit. If the reply would exceed maxBytes, AppendReply returns b and ErrReplyTooLarge.
-func (r *Result) AppendReply(b []byte, resp3 bool, contents [][]byte, maxBytes int) ([]byte, error) {
-	given := r.NeedsDocuments()
-	if given && (len(contents) != len(r.Hits) || slices.ContainsFunc(contents, func(c []byte) bool { return c == nil })) {
-		return b, errorf("ERR a hit lacks its document")
+// WriteReply writes the reply of FT.SEARCH to out. If NeedsDocuments is true, it calls writeContent for each hit, which
+// must write the result of a Renderer to out. maxHitBytes limits the hits that WriteReply renders itself.
+func (r *Result) WriteReply(out io.Writer, resp3 bool, maxHitBytes int, writeContent func(hit int) error) error {
+	w := replyWriter{writer: writer{resp3: resp3}, query: r.query, out: out}
+	if !r.NeedsDocuments() {
+		renderer := r.NewRenderer(resp3, maxHitBytes, nil)
+		writeContent = func(hit int) error { return w.renderContent(renderer, hit) }
 	}
-	w := replyWriter{writer: writer{b: b, resp3: resp3}, query: r.query}
-	renderer := r.NewRenderer(resp3, maxBytes, nil)
 	w.begin(r)
-	for i := 0; i < len(r.Hits) && len(w.b)-len(b) <= maxBytes; i++ {
-		var content []byte
-		var err error
-		if given {
-			content = contents[i]
-		} else if !r.query.noContent {
-			content, err = renderer.Render(i, nil)
+	for i := range r.Hits {
+		w.beginHit(&r.Hits[i])
+		if err := w.flush(); err != nil {
+			return err
 		}
-		if err != nil {
-			return b, err
+		if err := writeContent(i); err != nil {
+			return err
 		}
-		w.appendHit(&r.Hits[i], content)
+		w.endHit()
 	}
 	w.end(r)
-	if len(w.b)-len(b) > maxBytes {
-		return b, ErrReplyTooLarge
-	}
-	return w.b, nil
+	return w.flush()
 }
 
 type replyWriter struct {
 	writer
 	query *Query
+	out   io.Writer
+}
+
+func (w *replyWriter) flush() error {
+	_, err := w.out.Write(w.b)
+	w.b = w.b[:0]
+	return err
+}
+
+// renderContent appends the fields of a hit that needs no document.
+func (w *replyWriter) renderContent(renderer *Renderer, hit int) error {
+	if w.query.noContent {
+		return nil
+	}
+	content, err := renderer.Render(hit, nil)
+	w.b = append(w.b, content...)
+	return err
 }
 
 // countHitParts returns the number of values that each hit has in RESP2.
@@ -77,7 +88,7 @@ func (w *replyWriter) end(r *Result) {
 	}
 }
 
-func (w *replyWriter) appendHit(h *Hit, content []byte) {
+func (w *replyWriter) beginHit(h *Hit) {
 	q := w.query
 	if w.resp3 {
 		w.pairs(q.countHitParts() + 1)
@@ -98,8 +109,10 @@ func (w *replyWriter) appendHit(h *Hit, content []byte) {
 	}
 	if !q.noContent {
 		w.label("extra_attributes")
-		w.b = append(w.b, content...)
 	}
+}
+
+func (w *replyWriter) endHit() {
 	if w.resp3 {
 		w.status("values")
 		w.array(0)

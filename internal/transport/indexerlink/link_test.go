@@ -45,7 +45,7 @@ func (l *testLink) ask(ctx context.Context, pace func() error) chan outcome {
 	result := make(chan outcome, 1)
 	go func() {
 		var start []byte
-		end, err := l.parent.Ask(ctx, AppendRequest(nil, false, 1<<20, nil, "ft._list", nil), func(slice []byte) error {
+		end, err := l.parent.Ask(ctx, AppendRequest(nil, false, nil, "ft._list", nil), func(slice []byte) error {
 			start = append(start, slice...)
 			return pace()
 		})
@@ -57,15 +57,15 @@ func (l *testLink) ask(ctx context.Context, pace func() error) chan outcome {
 var longReply = "+" + strings.Repeat("x", SliceBytes) + "\r\n"
 
 func TestRequestsKeepTheirBytes(t *testing.T) {
-	encoded := AppendRequest(nil, true, 7, []string{"a*", ""}, "ft.search", [][]byte{[]byte("\x00\r\n"), nil})
+	encoded := AppendRequest(nil, true, []string{"a*", ""}, "ft.search", [][]byte{[]byte("\x00\r\n"), nil})
 	got, err := ParseRequest(encoded)
 	require.NoError(t, err)
-	want := Request{Resp3: true, MaxReply: 7, Patterns: []string{"a*", ""}, Args: []string{"ft.search", "\x00\r\n", ""}}
+	want := Request{Resp3: true, Patterns: []string{"a*", ""}, Args: []string{"ft.search", "\x00\r\n", ""}}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	// A user without key patterns must not get the command's name as one.
-	got, err = ParseRequest(AppendRequest(nil, false, 0, nil, "ft._list", nil))
+	got, err = ParseRequest(AppendRequest(nil, false, nil, "ft._list", nil))
 	if err != nil || got.Resp3 || len(got.Patterns) != 0 || len(got.Args) != 1 {
 		t.Errorf("got %+v, %v", got, err)
 	}

@@ -21,8 +21,7 @@ const QueryTimeout = 10 * time.Second
 
 // Request is a command of a client.
 type Request struct {
-	Resp3    bool
-	MaxReply int // bytes; a longer reply must be replaced by an error
+	Resp3 bool
 	// Patterns are the glob patterns of the keys that the user may read, or for a command that writes, read and write.
 	Patterns []string
 	// Args begins with the command's name in lower case. The router has checked the arity.
@@ -73,7 +72,7 @@ const usualHeaderBytes = 64
 
 // AppendRequest appends the encoding of a request. The command's name is separate from its arguments, because
 // the client may have sent it under another one.
-func AppendRequest(b []byte, resp3 bool, maxReply int, patterns []string, name string, args [][]byte) []byte {
+func AppendRequest(b []byte, resp3 bool, patterns []string, name string, args [][]byte) []byte {
 	protocol := byte(2)
 	if resp3 {
 		protocol = 3
@@ -83,7 +82,6 @@ func AppendRequest(b []byte, resp3 bool, maxReply int, patterns []string, name s
 		size += binary.MaxVarintLen32 + len(arg)
 	}
 	b = append(slices.Grow(b, size), protocol)
-	b = binary.AppendUvarint(b, uint64(maxReply))
 	b = binary.AppendUvarint(b, uint64(len(patterns)))
 	for _, pattern := range patterns {
 		b = appendWord(b, pattern)
@@ -106,7 +104,6 @@ func ParseRequest(b []byte) (Request, error) {
 		return Request{}, errMalformed
 	}
 	d := decoder{rest: b[1:]}
-	maxReply := d.readNumber()
 	patterns := d.readNumber()
 	var words []string
 	for len(d.rest) > 0 && !d.failed {
@@ -115,7 +112,7 @@ func ParseRequest(b []byte) (Request, error) {
 	if d.failed || patterns >= uint64(len(words)) {
 		return Request{}, errMalformed
 	}
-	return Request{Resp3: b[0] == 3, MaxReply: int(maxReply), Patterns: words[:patterns:patterns], Args: words[patterns:]}, nil
+	return Request{Resp3: b[0] == 3, Patterns: words[:patterns:patterns], Args: words[patterns:]}, nil
 }
 
 type decoder struct {

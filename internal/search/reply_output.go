@@ -10,7 +10,7 @@ type replyOutput struct {
 	rest    []byte // follows the full pieces
 }
 
-// Write implements io.Writer. It fails with errReplyTooLarge.
+// Write implements engine.Output. It fails with errReplyTooLarge.
 func (o *replyOutput) Write(b []byte) (int, error) {
 	for at := 0; at < len(b); {
 		if len(o.rest) == pieceBytes {

@@ -66,7 +66,7 @@ func (r *rig) stallSearch(ctx context.Context) (resume func() error) {
 		_, err := r.searchSlowly(ctx, false, searchAll, func() { <-resumed })
 		result <- err
 	}()
-	pass(time.Second)
+	pass(stallTimeout)
 	return func() error {
 		close(resumed)
 		return <-result

@@ -1,11 +1,15 @@
 package engine
 
 import (
-	"io"
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/command"
 )
+
+// Output collects a reply in parts. It must copy them.
+type Output interface {
+	Write(part []byte) (int, error)
+}
 
 // NeedsDocuments reports whether the reply shows anything that only the documents have.
 func (r *Result) NeedsDocuments() bool {
@@ -16,7 +20,7 @@ func (r *Result) NeedsDocuments() bool {
 
 // WriteReply writes the reply of FT.SEARCH to out. If NeedsDocuments is true, it calls writeContent for each hit, which
 // must write the result of a Renderer to out. maxHitBytes limits the hits that WriteReply renders itself.
-func (r *Result) WriteReply(out io.Writer, resp3 bool, maxHitBytes int, writeContent func(hit int) error) error {
+func (r *Result) WriteReply(out Output, resp3 bool, maxHitBytes int, writeContent func(hit int) error) error {
 	w := replyWriter{writer: writer{resp3: resp3}, query: r.query, out: out}
 	if !r.NeedsDocuments() {
 		renderer := r.NewRenderer(resp3, maxHitBytes, nil)
@@ -40,7 +44,7 @@ func (r *Result) WriteReply(out io.Writer, resp3 bool, maxHitBytes int, writeCon
 type replyWriter struct {
 	writer
 	query *Query
-	out   io.Writer
+	out   Output
 }
 
 func (w *replyWriter) flush() error {

@@ -142,6 +142,7 @@ func formatReply(r respcodec.Reply) string {
 //	hset, json      a key, and its fields or its text
 //	keys            the arguments of FT.SEARCH; shows the total and the keys
 //	search [resp3]  the same; shows the reply
+//	aggregate       the arguments of FT.AGGREGATE; shows the reply, and also has the option resp3
 //	info [resp3]    has no input
 type script struct {
 	index     *Index
@@ -189,6 +190,8 @@ func (s *script) run(t *testing.T, d *datadriven.TestData, line string) (string,
 		return s.put(args[0], hashOf(s.seq, args[1:]...)), nil
 	case "json":
 		return s.put(args[0], jsonOf(s.seq, strings.TrimPrefix(line, args[0]))), nil
+	case "aggregate":
+		return aggregate(t, s.index, s.documents, d.HasArg("resp3"), args)
 	case "info":
 		return s.describe(t, d.HasArg("resp3")), nil
 	}

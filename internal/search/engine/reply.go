@@ -74,13 +74,18 @@ func (w *replyWriter) begin(r *Result) {
 		w.integer(r.Total)
 		return
 	}
+	w.beginMap(len(r.Hits))
+}
+
+// beginMap writes what precedes the results in RESP3.
+func (w *replyWriter) beginMap(results int) {
 	w.pairs(5)
 	w.status("attributes")
 	w.array(0)
 	w.status("format")
 	w.status("STRING")
 	w.status("results")
-	w.array(len(r.Hits))
+	w.array(results)
 }
 
 func (w *replyWriter) end(r *Result) {

@@ -33,15 +33,8 @@ func (x *Index) Search(q *Query, now int64, stop func() error, reserve func(byte
 	if q.definition.fingerprint != x.definition.fingerprint {
 		return nil, errorf("ERR the query was parsed for another definition of the index")
 	}
-	if q.filter == nil || q.nearest != nil && q.nearest.field.has(noIndex) {
-		return &Result{query: q}, nil
-	}
 	e := &evaluation{budget: budget{stop: stop, reserve: reserve}, index: x, live: x.withoutExpired(x.indexed, now)}
-	e.hold(q.filter.memory())
-	rows := e.match(q.filter, e.restrictToKeys(q.inKeys))
-	if q.nearest != nil {
-		rows = e.keepNearest(q.nearest, rows)
-	}
+	rows := e.findMatches(q)
 	result := &Result{Total: int(rows.GetCardinality()), query: q}
 	if q.limit > 0 && q.offset < result.Total {
 		result.Hits, result.Neighbors = e.selectPage(q, rows)
@@ -50,6 +43,18 @@ func (x *Index) Search(q *Query, now int64, stop func() error, reserve func(byte
 		return nil, e.err
 	}
 	return result, nil
+}
+
+func (e *evaluation) findMatches(q *Query) *roaring.Bitmap {
+	if q.filter == nil || q.nearest != nil && q.nearest.field.has(noIndex) {
+		return roaring.New()
+	}
+	e.hold(q.filter.memory())
+	rows := e.match(q.filter, e.restrictToKeys(q.inKeys))
+	if q.nearest != nil {
+		rows = e.keepNearest(q.nearest, rows)
+	}
+	return rows
 }
 
 // restrictToKeys returns the live rows among those of INKEYS, or all of them if keys is nil.

@@ -6,6 +6,10 @@
 // FT.SEARCH, and Index.Search returns a Result that shares no memory with the index. The caller reads the documents
 // of its hits, passes them through a Renderer, and calls Result.WriteReply.
 //
+// ParseAggregation parses FT.AGGREGATE into a query and a plan of steps (plan.go). Index.Aggregate passes the matches
+// through them one at a time (steps.go, groups.go). If a step needs documents, the records that reach it become the
+// hits of a Result, and Run.Resume continues with what a Renderer has made of them.
+//
 // A result depends only on the documents and the time. It does not depend on the order of the calls that built the
 // index, or on whether expired rows were removed. So all routers return the same pages. Nothing is approximated:
 // a pattern expands to all its terms, a vector is compared with all candidates, and an option that would change the

@@ -29,6 +29,7 @@ type indexer struct {
 	shelf   *shelfFile
 	recent  recentDocuments
 	replies replyMemory
+	cursors cursorTable
 	began   time.Time
 	note    func(text string)
 	// largePut has an element while a worker indexes a large document and accounts for it. So the rows exceed their
@@ -106,6 +107,7 @@ func newIndexer(st store, budget control.Budget, file *rowFile, note func(string
 	s.largePut = make(chan struct{}, 1)
 	s.scanCores = newScanCores()
 	s.mu.indexes = map[string]*index{}
+	s.cursors.byIndex = map[string]map[int64]*cursor{}
 	s.mu.demand = map[string]int{}
 	s.mu.nextCut = 1
 	s.mu.cutArrived = make(chan struct{})

@@ -59,7 +59,7 @@ func (r *request) evaluate(name string, args []string, previous *resultPage) (*r
 	if err != nil {
 		return nil, err
 	}
-	timer := newQueryTimer(r.call.Context, q)
+	timer := newQueryTimer(r.call.Context, q.TimeoutMillis())
 	result, err := r.searchWithinLimits(v, q.WithMargin(chooseMargin(previous)), timer)
 	if err != nil {
 		return nil, err
@@ -104,10 +104,10 @@ type queryTimer struct {
 	deadline time.Time     // while it runs
 }
 
-// newQueryTimer returns a timer that is paused.
-func newQueryTimer(client context.Context, q *engine.Query) *queryTimer {
+// newQueryTimer returns a timer that is paused. millis is the argument of TIMEOUT, or 0.
+func newQueryTimer(client context.Context, millis int64) *queryTimer {
 	t := &queryTimer{client: client, left: indexerlink.QueryTimeout}
-	if millis := q.TimeoutMillis(); millis > 0 {
+	if millis > 0 {
 		t.left = time.Duration(min(millis, maxQueryTime.Milliseconds())) * time.Millisecond
 	}
 	return t

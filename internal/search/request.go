@@ -71,6 +71,12 @@ func (r *request) execute() ([]byte, error) {
 		return r.describeIndex(args[1])
 	case "ft.search":
 		return r.search(args[1], args[2:])
+	case "ft.aggregate":
+		return r.aggregate(args[1], args[2], args[3:])
+	case "ft.cursor|read":
+		return r.readCursor(cursorOwner{user: args[1], index: args[2]}, args[3], args[4:])
+	case "ft.cursor|del":
+		return r.deleteCursor(cursorOwner{user: args[1], index: args[2]}, args[3])
 	}
 	return nil, errors.New("ERR the indexer does not know this command")
 }

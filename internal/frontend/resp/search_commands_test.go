@@ -69,13 +69,31 @@ func TestSearchCarriesThePatternsOfItsUser(t *testing.T) {
 	}
 }
 
+func TestAggregationCarriesItsUser(t *testing.T) {
+	r := newSearchRig()
+	for _, rule := range []string{"+@search", "+@read"} {
+		r.call(strings.Fields("ACL SETUSER app reset on nopass %R~a:* +acl " + rule)...)
+		r.call("AUTH", "app", "any")
+		for line, want := range map[string]string{
+			"FT.AGGREGATE i * WITHCURSOR": "ft.aggregate app i * WITHCURSOR",
+			"FT.CURSOR READ i 7 COUNT 2":  "ft.cursor|read app i 7 COUNT 2",
+			"FT.CURSOR del i 7":           "ft.cursor|del app i 7",
+		} {
+			r.feed([]byte(line + "\r\n"))
+			request := r.answerSearch(t, "+OK\r\n")
+			expect(t, strings.Join(request.Args, " "), want)
+			expect(t, strings.Join(request.Patterns, " "), "a:*")
+		}
+	}
+}
+
 func TestSearchRefusals(t *testing.T) {
 	r := newSearchRig()
 	runExchanges(t, r, []exchange{
 		{"MULTI\r\nFT.SEARCH i *\r\nEXEC", "+OK -" + errNotInTransaction + command.SearchOutsideAdvice + " -" + errExecAbort},
 		{`EVAL "return redis.pcall('FT.INFO', 'i')" 0`, "-ERR This Redis command is not allowed from script" + command.SearchOutsideAdvice},
-		{"ft.aggregate i", "-ERR unknown command 'ft.aggregate', with args beginning with: 'i' " +
-			"(search has only FT.CREATE, FT.SEARCH, FT.INFO, FT.DROPINDEX and FT._LIST)"},
+		{"ft.hybrid i", "-ERR unknown command 'ft.hybrid', with args beginning with: 'i' " +
+			"(search has only FT.CREATE, FT.SEARCH, FT.AGGREGATE, FT.CURSOR, FT.INFO, FT.DROPINDEX and FT._LIST)"},
 		{"SELECT 1\r\nFT.CREATE i SCHEMA f TAG\r\nSELECT 0", "+OK -Cannot create index on db != 0 +OK"},
 	})
 	third := strings.Repeat("x", maxSearchBytes/3)

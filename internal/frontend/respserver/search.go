@@ -90,10 +90,15 @@ func replyWithoutIndexes(r resp.SearchRequest) []byte {
 	case "ft.info", "ft.dropindex":
 		return encode.Error(nil, indexerlink.UnknownIndex)
 	case "ft.search":
-		name := spec.Clip(r.Args[0], maxEchoedIndexName)
-		return encode.Error(nil, name+indexerlink.NoSuchIndexSuffix)
+		return encodeNoSuchIndex(r.Args[0])
+	case "ft.aggregate", "ft.cursor|read", "ft.cursor|del":
+		return encodeNoSuchIndex(r.Args[1]) // after the user
 	}
 	return nil
+}
+
+func encodeNoSuchIndex(name []byte) []byte {
+	return encode.Error(nil, spec.Clip(name, maxEchoedIndexName)+indexerlink.NoSuchIndexSuffix)
 }
 
 // cancelSearchLocked ends the read that awaits the indexer, if it lasts beyond the delay.

@@ -35,7 +35,7 @@ func (r *Router) searchRows() []Setting {
 				"its searches fail, while writes go on."},
 		{flag: "search-default-dialect", value: dialect, initial: usualDialect, unlisted: true, Config: "search-default-dialect",
 			agree: true, compared: func() string { return pick(dialect.format() == usualDialect, "", dialect.format()) },
-			help: "Dialect of an FT.SEARCH without DIALECT, {range}."},
+			help: "Dialect of a search query without DIALECT, {range}."},
 		{Config: "search-on-timeout", value: constant("fail"), Fixed: "a search never returns a partial result"},
 		{Config: "search-timeout", value: constant(indexerlink.QueryTimeout.Milliseconds()),
 			Fixed: "the option TIMEOUT of FT.SEARCH lowers it"},

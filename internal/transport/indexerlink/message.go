@@ -10,7 +10,7 @@ import (
 // The replies for an index that does not exist. Clients match these texts.
 const (
 	UnknownIndex      = "Unknown index name" // to FT.INFO and FT.DROPINDEX
-	NoSuchIndexSuffix = ": no such index"    // to FT.SEARCH, after the name
+	NoSuchIndexSuffix = ": no such index"    // to FT.SEARCH and FT.AGGREGATE, after the name
 )
 
 // StatusInterval is the longest time between two reports of an indexer that works.
@@ -24,7 +24,8 @@ type Request struct {
 	Resp3 bool
 	// Patterns are the glob patterns of the keys that the user may read, or for a command that writes, read and write.
 	Patterns []string
-	// Args begins with the command's name in lower case. The router has checked the arity.
+	// Args begins with the command's name in lower case. The router has checked the arity. For FT.AGGREGATE and
+	// the subcommands of FT.CURSOR, the name of the user comes next, because a cursor belongs to it.
 	Args []string
 }
 

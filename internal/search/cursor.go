@@ -25,7 +25,7 @@ const (
 //lint:file-ignore ST1005 clients match these texts
 var (
 	errBadCursor     = errors.New("Bad cursor ID")
-	errBadCount      = errors.New("ERR FT.CURSOR READ has only the option COUNT, with a non negative integer")
+	errBadCount      = errors.New("Bad arguments for COUNT: Expected one non negative integer")
 	errUnknownCursor = errors.New("Cursor does not exist")
 	errOtherProtocol = errors.New("ERR the cursor was opened with another version of the protocol")
 )
@@ -80,7 +80,10 @@ func parseCursorCount(options []string) (int, error) {
 	if len(options) == 0 {
 		return 0, nil
 	}
-	if len(options) != 2 || !strings.EqualFold(options[0], "COUNT") {
+	if !strings.EqualFold(options[0], "COUNT") {
+		return 0, fmt.Errorf("Unknown argument %.128q", options[0])
+	}
+	if len(options) != 2 {
 		return 0, errBadCount
 	}
 	count, err := strconv.Atoi(options[1])

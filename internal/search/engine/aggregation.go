@@ -16,6 +16,8 @@ const (
 	maxExpressionTerms  = 65536
 )
 
+const onlyScorer = "BM25STD"
+
 // Aggregation is the parsed form of FT.AGGREGATE: a query, and the steps through which its hits pass. It is immutable.
 type Aggregation struct {
 	// Cursor is nil without WITHCURSOR.
@@ -23,6 +25,7 @@ type Aggregation struct {
 
 	query     *Query
 	addScores bool
+	scorer    string // matters only with ADDSCORES; redis-py always sends one
 	// clauses add the steps to a plan. They run after the query is parsed, whose parameters may come last.
 	clauses []func(*planner)
 	plan    *plan
@@ -36,7 +39,7 @@ func ParseAggregation(d *Definition, args []string) (*Aggregation, error) {
 	if len(args) == 0 {
 		return nil, errorf("No query string provided")
 	}
-	g := &Aggregation{query: &Query{definition: d}}
+	g := &Aggregation{query: &Query{definition: d}, scorer: onlyScorer}
 	o := &queryOptions{dialect: 1, proximity: anyProximity}
 	a := &arguments{rest: args[1:]}
 	for stepBytes := 0; a.more(); {
@@ -50,6 +53,9 @@ func ParseAggregation(d *Definition, args []string) (*Aggregation, error) {
 		if len(g.clauses) > maxSteps || stepBytes > maxAggregationBytes {
 			a.fail("ERR an aggregation is limited to %d steps with %d bytes", maxSteps, maxAggregationBytes)
 		}
+	}
+	if g.addScores && g.scorer != onlyScorer {
+		a.refuse("SCORER " + g.scorer)
 	}
 	if a.err != nil {
 		return nil, a.err
@@ -82,6 +88,9 @@ func (g *Aggregation) parseOption(a *arguments, o *queryOptions) {
 	case "ADDSCORES":
 		a.next(option)
 		g.addScores = true
+	case "SCORER":
+		a.next(option)
+		g.scorer = a.nextKeyword(option)
 	case "WITHCURSOR":
 		a.next(option)
 		g.Cursor = parseCursorOptions(a)

@@ -94,7 +94,7 @@ func buildEngineSearch(vectors, queries int) (func(n int) (int, error), error) {
 	if err != nil {
 		return nil, err
 	}
-	index := engine.New(definition, math.MaxInt32)
+	index := engine.New(definition, math.MaxInt32, nil)
 	for n := range vectors {
 		head := kv.Head{Version: kv.Version{Seq: uint64(n + 1)}, Kind: kv.Live, Type: kv.TypeHash}
 		content := binary.AppendUvarint([]byte("\x01v"), 4*vectorDimensions)

@@ -5,10 +5,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/distributedstorage/ds/internal/search/engine"
-	"github.com/distributedstorage/ds/internal/transport/indexerlink"
 )
 
 var errAggregationTooLarge = errors.New("ERR this aggregation is too large for --search-memory: " +
@@ -19,8 +17,7 @@ type aggregation struct {
 	*request
 	name      string
 	args      []string
-	readsJSON bool        // see engine.ErrNeedsDocuments
-	previous  *resultPage // of the last attempt that read documents, or nil
+	readsJSON bool // see engine.ErrNeedsDocuments
 
 	// These belong to the current attempt.
 	parsed *engine.Aggregation
@@ -29,50 +26,27 @@ type aggregation struct {
 	rows   int
 }
 
-// aggregate answers FT.AGGREGATE. It makes its attempts as search does.
+// aggregate answers FT.AGGREGATE.
 func (r *request) aggregate(user, name string, args []string) ([]byte, error) {
 	defer r.addDemand(name)()
 	a := &aggregation{request: r, name: name, args: args}
-	for began := time.Now(); time.Since(began) < maxWait; {
-		switch err := a.attempt(); {
-		case err == nil && a.parsed.Cursor != nil:
-			return a.openCursor(user)
-		case err == nil:
-			return a.frameRows(), nil
-		case errors.Is(err, errCrowded):
-			if err := r.awaitTurn(); err != nil {
-				return nil, err
-			}
-		case errors.Is(err, errOutdated):
-			r.readNeighbors(a.previous)
-		case errors.Is(err, engine.ErrNeedsDocuments):
-			a.readsJSON = true
-			a.previous = nil // its contents lack those fields
-		case errors.Is(err, errReplyTooLarge):
-			return nil, errAggregationTooLarge
-		default:
-			return nil, err
-		}
+	p, err := r.findPage(name, a.runOnRows)
+	if errors.Is(err, engine.ErrNeedsDocuments) {
+		a.readsJSON = true
+		p, err = r.findPage(name, a.runOnRows) // without the previous attempt, whose contents lack those fields
 	}
-	return nil, errOverloaded
-}
-
-func (a *aggregation) attempt() error {
-	held := a.memory.bytes // by the previous attempt
-	p, err := a.runOnRows(held)
-	if err != nil {
-		a.clearOutput()
-		_ = a.memory.resize(held) // frees what the evaluation has reserved
-		return err
+	if err == nil && p != nil {
+		err = a.runOnDocuments(p)
 	}
-	if p == nil {
-		return nil
+	switch {
+	case errors.Is(err, errReplyTooLarge):
+		return nil, errAggregationTooLarge
+	case err != nil:
+		return nil, err
+	case a.parsed.Cursor != nil:
+		return a.openCursor(user)
 	}
-	a.previous = p
-	if err := a.loadDocuments(p); err != nil {
-		return err
-	}
-	return a.runOnDocuments(p)
+	return a.frameRows(), nil
 }
 
 func (r *request) clearOutput() {
@@ -80,17 +54,8 @@ func (r *request) clearOutput() {
 	r.output.rest = nil
 }
 
-// runOnRows runs the steps that need no document, at a new cut. It returns the hits that must be read, or nil.
-func (a *aggregation) runOnRows(held int64) (*resultPage, error) {
-	v, err := a.openView(a.name, errors.New(a.name+indexerlink.NoSuchIndexSuffix))
-	if err != nil {
-		return nil, err
-	}
-	defer v.close()
-	if err := a.acquire(v.x.evaluations); err != nil {
-		return nil, err
-	}
-	defer func() { <-v.x.evaluations }()
+// runOnRows is the evaluator of FT.AGGREGATE. It runs the steps that need no document.
+func (a *aggregation) runOnRows(v view, previous *resultPage) (p *resultPage, err error) {
 	a.parsed, err = engine.ParseAggregation(v.x.definition, a.args)
 	if err == nil && a.readsJSON {
 		a.parsed, err = a.parsed.WithDocuments()
@@ -100,20 +65,23 @@ func (a *aggregation) runOnRows(held int64) (*resultPage, error) {
 	}
 	a.text = v.x.text
 	a.rows = 0
-	a.limitMemory()
-	timer := newQueryTimer(a.call.Context, a.parsed.TimeoutMillis())
-	timer.resume()
-	a.run, err = v.x.rows.Aggregate(a.parsed, engine.RunOptions{
-		Now: v.now, Stop: timer.check, Margin: chooseMargin(a.previous), Resp3: a.call.Resp3, Emit: a.writeRow,
-		Reserve: func(bytes int64) error { return a.memory.resize(max(held, bytes)) },
+	timer, err := a.runWithinLimits(a.parsed.Query(), func(stop func() error, reserve func(int64) error) (err error) {
+		a.run, err = v.x.rows.Aggregate(a.parsed, engine.RunOptions{
+			Now: v.now, Stop: stop, Reserve: reserve,
+			Margin: chooseMargin(previous), Resp3: a.call.Resp3, Emit: a.writeRow,
+		})
+		return err
 	})
-	timer.pause()
-	if err != nil || a.run.Pending == nil {
+	if err != nil {
+		a.clearOutput()
 		return nil, err
 	}
-	p := newResultPage(a.run.Pending, v, timer)
+	if a.run.Pending == nil {
+		return nil, nil
+	}
+	p = newResultPage(a.run.Pending, v, timer)
 	p.bytes += a.run.Memory()
-	a.recallDocuments(p, a.previous)
+	a.recallDocuments(p, previous)
 	return p, nil
 }
 
@@ -124,7 +92,7 @@ func (a *aggregation) runOnDocuments(p *resultPage) error {
 		return bytes.Join(p.contents[hit].pieces, nil)
 	}
 	p.timer.resume()
-	return a.run.Resume(takeContent, func(bytes int64) error {
+	return a.run.Resume(takeContent, p.timer.check, func(bytes int64) error {
 		err := a.memory.resize(p.bytes + bytes)
 		if !errors.Is(err, errCrowded) {
 			return err

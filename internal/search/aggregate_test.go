@@ -152,3 +152,30 @@ func TestCursorWithoutDiskHasLittleMemory(t *testing.T) {
 		r.expectNoReplyMemory()
 	})
 }
+
+func TestVectorAggregationWaitsForACore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newFakeStore(1)
+		store.set("a", hash("v", "xy", "u", "7"))
+		cores := make(scanCores, 1)
+		r := startRig(t, store, func(s *indexer) { s.scanCores = cores })
+		r.expect("ft.create a SCHEMA v VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2", "OK")
+		r.expectCount("a", 1)
+		costly := " FILTER '" + strings.Repeat("x", 200_000) + "'" // makes the engine poll
+		answered := make(chan struct{})
+		cores <- struct{}{}
+		go func() {
+			defer close(answered)
+			r.expect("ft.aggregate ann a *=>[KNN␣1␣@v␣$q] PARAMS 2 q xy DIALECT 2 TIMEOUT 9999"+costly+
+				" LOAD 1 u FILTER @u"+costly+" GROUPBY 1 @u", "1 u 7")
+		}()
+		select {
+		case <-answered:
+			t.Error("the aggregation has run without a core")
+		case <-time.After(time.Second):
+		}
+		<-cores
+		<-answered
+		require.Equal(t, len(cores), 0)
+	})
+}

@@ -15,27 +15,39 @@ const maxQueryTime = 30 * time.Second
 // search answers FT.SEARCH.
 func (r *request) search(name string, args []string) ([]byte, error) {
 	defer r.addDemand(name)()
+	p, err := r.findPage(name, func(v view, previous *resultPage) (*resultPage, error) {
+		return r.evaluateSearch(v, args, previous)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return nil, r.writePage(p)
+}
+
+// evaluator runs a query on the rows of a view, and returns its hits, or nil if it is complete without a page. It
+// takes documents from the previous attempt, which may be nil, and from the recent ones. The latter must happen under
+// the lock, before the next change replaces them.
+type evaluator func(v view, previous *resultPage) (*resultPage, error)
+
+// findPage evaluates a query at new cuts, until it has read all hits of one cut in their versions.
+func (r *request) findPage(name string, evaluate evaluator) (*resultPage, error) {
 	var previous *resultPage
 	for began := time.Now(); time.Since(began) < maxWait; {
-		p, err := r.evaluate(name, args, previous)
-		if errors.Is(err, errCrowded) {
+		p, err := r.evaluateAtCut(name, evaluate, previous)
+		if p != nil {
+			err = r.loadDocuments(p)
+		}
+		switch {
+		case errors.Is(err, errCrowded):
 			if err := r.awaitTurn(); err != nil {
 				return nil, err
 			}
-			continue
+		case errors.Is(err, errOutdated):
+			r.readNeighbors(p)
+			previous = p
+		default:
+			return p, err
 		}
-		if err != nil {
-			return nil, err
-		}
-		err = r.loadDocuments(p)
-		if err == nil {
-			return nil, r.writePage(p)
-		}
-		if !errors.Is(err, errOutdated) {
-			return nil, err
-		}
-		r.readNeighbors(p)
-		previous = p
 	}
 	return nil, errOverloaded
 }
@@ -43,9 +55,7 @@ func (r *request) search(name string, args []string) ([]byte, error) {
 // getMaxReply returns the most that the request may have of its reply on the heap, and so the limit of one hit.
 func (r *request) getMaxReply() int { return int(min(r.memory.limit, maxShelvedReply)) }
 
-// evaluate runs the query at a new cut. It takes documents from the previous attempt, which may be nil, and from
-// the recent ones. The latter happens under the lock, before the next change replaces them.
-func (r *request) evaluate(name string, args []string, previous *resultPage) (*resultPage, error) {
+func (r *request) evaluateAtCut(name string, evaluate evaluator, previous *resultPage) (*resultPage, error) {
 	v, err := r.openView(name, errors.New(name+indexerlink.NoSuchIndexSuffix))
 	if err != nil {
 		return nil, err
@@ -55,12 +65,23 @@ func (r *request) evaluate(name string, args []string, previous *resultPage) (*r
 		return nil, err
 	}
 	defer func() { <-v.x.evaluations }()
+	return evaluate(v, previous)
+}
+
+// evaluateSearch is the evaluator of FT.SEARCH.
+func (r *request) evaluateSearch(v view, args []string, previous *resultPage) (*resultPage, error) {
 	q, err := engine.ParseQuery(v.x.definition, args)
 	if err != nil {
 		return nil, err
 	}
-	timer := newQueryTimer(r.call.Context, q.TimeoutMillis())
-	result, err := r.searchWithinLimits(v, q.WithMargin(chooseMargin(previous)), timer)
+	var result *engine.Result
+	timer, err := r.runWithinLimits(q, func(stop func() error, reserve func(int64) error) (err error) {
+		result, err = r.searchRows(v.x.rows, q.WithMargin(chooseMargin(previous)), v.now, stop, reserve)
+		return err
+	})
+	if errors.Is(err, errReplyTooLarge) {
+		return nil, errSearchTooLarge
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -71,10 +92,15 @@ func (r *request) evaluate(name string, args []string, previous *resultPage) (*r
 	return p, nil
 }
 
-// searchWithinLimits returns errCrowded if the query needs more memory than the other requests leave.
-func (r *request) searchWithinLimits(v view, q *engine.Query, timer *queryTimer) (*engine.Result, error) {
+// engineCall calls the engine with the limits of a request, which are valid only until it returns.
+type engineCall func(stop func() error, reserve func(bytes int64) error) error
+
+// runWithinLimits limits the time, the memory and the cores of a query's evaluation, and returns its paused timer. It
+// returns errCrowded if the query needs more memory than the other requests leave.
+func (r *request) runWithinLimits(q *engine.Query, run engineCall) (*queryTimer, error) {
 	r.limitMemory()
 	held := r.memory.bytes // by the previous attempt, whose page the new one replaces
+	timer := newQueryTimer(r.call.Context, q.TimeoutMillis())
 	turn := scanTurn{cores: r.scanCores}
 	defer turn.release()
 	poll := func() error {
@@ -84,17 +110,12 @@ func (r *request) searchWithinLimits(v view, q *engine.Query, timer *queryTimer)
 		return timer.check()
 	}
 	timer.resume()
-	result, err := r.searchRows(v.x.rows, q, v.now, poll, func(bytes int64) error {
-		return r.memory.resize(max(held, bytes))
-	})
+	err := run(poll, func(bytes int64) error { return r.memory.resize(max(held, bytes)) })
 	timer.pause()
 	if err != nil {
 		_ = r.memory.resize(held) // frees what the evaluation has reserved
 	}
-	if errors.Is(err, errReplyTooLarge) {
-		return nil, errSearchTooLarge
-	}
-	return result, err
+	return timer, err
 }
 
 // queryTimer limits the time in which a query is evaluated and its hits are rendered. Waiting has its own limits.

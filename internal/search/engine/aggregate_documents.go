@@ -34,10 +34,10 @@ func (run *Run) startWaiting() stage {
 	}
 }
 
-// Resume runs the remaining steps. takeContent returns the result of a Renderer for a pending hit. reserve replaces
-// that of the options, and is told only the memory that the run needs from now on.
-func (run *Run) Resume(takeContent func(hit int) []byte, reserve func(bytes int64) error) error {
-	run.budget = budget{stop: run.stop, reserve: reserve}
+// Resume runs the remaining steps. takeContent returns the result of a Renderer for a pending hit. stop and reserve
+// replace those of the options, and reserve is told only the memory that the run needs from now on.
+func (run *Run) Resume(takeContent func(hit int) []byte, stop func() error, reserve func(bytes int64) error) error {
+	run.budget = budget{stop: stop, reserve: reserve}
 	first := run.startSteps(run.plan.afterReading, run.startReply())
 	for i, r := range run.waiting {
 		content := takeContent(i)

@@ -32,7 +32,7 @@ func runAggregation(x *Index, documents map[string]*command.Document, o RunOptio
 		for i, h := range run.Pending.Hits {
 			contents = append(contents, must(renderer.Render(i, documents[h.Key])))
 		}
-		err = run.Resume(func(hit int) []byte { return contents[hit] }, o.Reserve)
+		err = run.Resume(func(hit int) []byte { return contents[hit] }, o.Stop, o.Reserve)
 	}
 	if err != nil {
 		return nil, 0, err

@@ -67,8 +67,8 @@ func ParseAggregation(d *Definition, args []string) (*Aggregation, error) {
 	return g.withPlan(false)
 }
 
-// TimeoutMillis returns the argument of TIMEOUT, or 0.
-func (g *Aggregation) TimeoutMillis() int64 { return g.query.timeoutMillis }
+// Query returns the query whose hits pass through the steps.
+func (g *Aggregation) Query() *Query { return g.query }
 
 // WithDocuments returns an aggregation that never fails with ErrNeedsDocuments.
 func (g *Aggregation) WithDocuments() (*Aggregation, error) { return g.withPlan(true) }

@@ -179,3 +179,21 @@ func TestVectorAggregationWaitsForACore(t *testing.T) {
 		require.Equal(t, len(cores), 0)
 	})
 }
+
+func TestCursorEndsIfItsPageIsLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startReplyRig(t, true, 1, pieceBytes*3/2, 1)
+		_, id := r.openCursor("LOAD 1 u WITHCURSOR COUNT 1")
+		synctest.Wait()
+		const others = replyShare - pieceBytes*5/4 // leaves room for the page's first piece, but not for its second
+		r.replies.shelfLimit = 0
+		r.replies.shared.Add(others)
+		r.replies.large <- struct{}{}
+		read := fmt.Sprint("ft.cursor|read ann a ", id)
+		r.expectError(read, errOverloaded.Error())
+		<-r.replies.large
+		r.replies.shared.Add(-others)
+		r.expectError(read, "Cursor not found")
+		r.expectNoReplyMemory()
+	})
+}

@@ -137,7 +137,18 @@ func (r *request) advanceCursor(c *cursor) ([]byte, error) {
 		return encode.Int(tail, 0), err
 	}
 	r.parkCursor(c)
+	r.parked = c
 	return encode.Int(tail, c.id), nil
+}
+
+// abandonCursor closes the cursor whose page can't be sent. Otherwise a client that tries again would skip that page.
+func (r *request) abandonCursor() {
+	if r.parked == nil {
+		return
+	}
+	if c := r.takeCursor(r.parked.cursorOwner, r.parked.id); c != nil {
+		r.closeCursor(c)
+	}
 }
 
 func (r *request) copyRow(from io.Reader) error {

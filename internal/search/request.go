@@ -24,6 +24,7 @@ type request struct {
 	output  replyOutput
 	page    *resultPage // the latest one with contents
 	shelved int64       // bytes of output and page
+	parked  *cursor     // whose page is in the output, or nil
 
 	ticker *time.Ticker // see waitTick
 	// The time that the request has waited in total, and for an obstacle in particular.
@@ -44,6 +45,7 @@ func (s *indexer) answer(call *indexerlink.Call) {
 		err = r.sendReply(end)
 	}
 	if err != nil {
+		r.abandonCursor()
 		call.Reply(encode.Error(nil, err.Error()))
 	}
 }

@@ -136,3 +136,23 @@ func FuzzSteps(f *testing.F) {
 	x, documents := fillForAggregation(3)
 	f.Fuzz(func(t *testing.T, steps string) { checkAggregation(t, x, documents, strings.Split("* "+steps, " ")...) })
 }
+
+func TestCopiesOfAFieldAreReservedOneByOne(t *testing.T) {
+	const fieldBytes, copies = 100_000, 100
+	x := newIndex("SCHEMA t TAG")
+	x.Put("k", hashOf(1, "t", strings.Repeat("x", fieldBytes)))
+	steps := "*"
+	for i := range copies {
+		steps += fmt.Sprint(" LOAD 3 t AS c", i)
+	}
+	errFull := errors.New("full")
+	o := RunOptions{Reserve: func(bytes int64) error {
+		if bytes > 10*fieldBytes {
+			require.Equal(t, bytes < 12*fieldBytes, true)
+			return errFull
+		}
+		return nil
+	}}
+	_, _, err := runAggregation(x, nil, o, split(steps))
+	require.Equal(t, err, errFull)
+}

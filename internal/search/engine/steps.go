@@ -79,9 +79,11 @@ type rowLoad struct {
 func (l rowLoad) start(run *Run, next stage) stage {
 	return stage{flush: next.flush, add: func(r *record) {
 		r.values[l.slot] = l.read(run, r.row)
-		if run.spend(measureValue(r.values[l.slot])) {
+		size := measureValue(r.values[l.slot])
+		if run.hold(size) && run.spend(size) {
 			next.add(r)
 		}
+		run.held -= size // a step that keeps the value has counted it
 	}}
 }
 

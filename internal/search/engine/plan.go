@@ -152,7 +152,7 @@ func (p *planner) use(name string) int {
 	case at >= 0:
 		used = p.last.properties[at]
 	case p.last == p.first && f != nil:
-		used = p.defineField(name, f, true)
+		used = p.defineField(name, f, !p.loadsWithHash(f))
 	case p.last == p.first && name == keyProperty:
 		used = p.defineFromRow(name, readKey)
 	default:
@@ -198,10 +198,18 @@ func (p *planner) addLoad(source, name string) {
 func (p *planner) addWholeDocument() {
 	if p.query.definition.json {
 		p.addLoad("$", "$")
-	} else {
-		p.allHashFields = p.checkLoadable()
+		return
+	}
+	p.allHashFields = p.checkLoadable()
+	for _, used := range p.last.properties {
+		if used.implicit && p.loadsWithHash(p.query.definition.byName[used.name]) {
+			p.addLoad(used.name, used.name)
+		}
 	}
 }
+
+// loadsWithHash reports whether a LOAD * has named a field, so that its sort key must not replace its value.
+func (p *planner) loadsWithHash(f *field) bool { return p.allHashFields && f.source == f.name }
 
 func (p *planner) compile(text string) expression {
 	compiled, err := compileExpression(text, p.use)

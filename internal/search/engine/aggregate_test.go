@@ -70,6 +70,7 @@ func TestAggregationLimits(t *testing.T) {
 		{strings.Repeat("FILTER 1 ", maxSteps+1), "1024 steps"},
 		{"GROUPBY 0" + strings.Repeat(" REDUCE COUNT 0 AS a", 2), "more than once"},
 		{"ADDSCORES " + strings.Repeat("APPLY 1 AS a ", maxProperties), "1024 properties"},
+		{"GROUPBY 1025" + strings.Repeat(" @n", 1025), "1024 properties"},
 		{"SORTBY 65" + strings.Repeat(" @n", 65), "64 properties"},
 	} {
 		_, _, err := runAggregation(x, documents, RunOptions{}, strings.Fields("* "+c.steps))

@@ -211,6 +211,9 @@ func parseGroupBy(a *arguments) func(*planner) {
 	for a.accept("REDUCE") {
 		reducers = append(reducers, parseReducer(a))
 	}
+	if len(keys)+len(reducers) > maxProperties { // before the planner searches for each name
+		a.fail("ERR GROUPBY is limited to %d properties", maxProperties)
+	}
 	return func(p *planner) { p.addGrouping(keys, slices.Clone(reducers)) }
 }
 

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"net"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -177,5 +179,34 @@ func TestShelvedHitsSurviveAnotherAttempt(t *testing.T) {
 		}
 		require.Equal(t, flatten(reply.Items[2*49]), "u new")
 		r.expectNoReplies()
+	})
+}
+
+func TestLostWriteStopsAReplyThatHasBegun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startReplyRig(t, true, repeatSize(10, 100_000)...)
+		near, far := net.Pipe() // a link of its own, on which the panic can be caught
+		parent, child := indexerlink.NewParent(near), indexerlink.NewChild(far)
+		cause := make(chan any, 1)
+		answer := func(call *indexerlink.Call) {
+			defer child.Close()
+			defer func() { cause <- recover() }()
+			r.answer(call)
+		}
+		go func() { _ = parent.Serve(func(indexerlink.Status) {}) }()
+		go func() { _ = child.Serve(func(call *indexerlink.Call) { go answer(call) }) }()
+
+		slices := 0
+		request := indexerlink.AppendRequest(nil, false, []string{"*"}, "ft.search", bytes.Fields([]byte(searchAll)))
+		_, err := parent.Ask(t.Context(), request, func([]byte) error {
+			slices++
+			r.shelf.lost.Lock()
+			defer r.shelf.lost.Unlock()
+			r.shelf.lost.err = syscall.EIO
+			return nil
+		})
+		require.ErrorIs(t, err, indexerlink.ErrClosed)
+		require.Equal(t, slices, 1)
+		require.Equal(t, strings.Contains(fmt.Sprint(<-cause), "has lost a write"), true)
 	})
 }

@@ -40,7 +40,7 @@ func (s *indexer) answer(call *indexerlink.Call) {
 	defer r.unstow(&r.output.full)
 	end, err := r.guard(r.execute)
 	r.releasePage()
-	s.shelf.assertIntact()
+	call.Verify = s.shelf.assertIntact
 	if err == nil {
 		err = r.sendReply(end)
 	}

@@ -12,6 +12,8 @@ type Call struct {
 	Request
 	// Context ends when the client has left, the link has failed, or Reply has returned.
 	Context context.Context
+	// Verify may be set before Reply, which calls it between copying each slice from the pieces and sending it.
+	Verify func()
 
 	child      *Child
 	id         uint64
@@ -45,6 +47,9 @@ func (c *Call) sendSlice(rest *pieceReader) kind {
 	buffer := sliceBuffers.Get().(*[SliceBytes]byte)
 	defer sliceBuffers.Put(buffer)
 	n := rest.fill(buffer[:])
+	if c.Verify != nil {
+		c.Verify()
+	}
 	k := kindReply
 	if rest.advance() {
 		k = kindSlice

@@ -146,6 +146,7 @@ func (s *indexer) keepHouse(ctx context.Context) {
 		if idle {
 			s.recent.rotate()
 		}
+		s.yieldDisk()
 		s.shelf.trim()
 	}
 }

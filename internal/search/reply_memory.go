@@ -2,6 +2,7 @@ package search
 
 import (
 	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -29,6 +30,8 @@ type replyMemory struct {
 
 	shelfLimit int64 // for one request
 	shelved    atomic.Int64
+	// shelvedCalls has a key for each *indexerlink.Call whose client reads a reply from the shelf.
+	shelvedCalls sync.Map
 }
 
 // allowance is the memory of one request.

@@ -61,6 +61,10 @@ func (r *request) sendReply(end []byte) error {
 		r.replies.sender.Store(r.call)
 		defer r.replies.sender.Store(nil)
 	}
+	if r.shelved > 0 {
+		r.replies.shelvedCalls.Store(r.call, nil)
+		defer r.replies.shelvedCalls.Delete(r.call)
+	}
 	r.call.Reply(o.full.pieces...)
 	return nil
 }

@@ -17,6 +17,9 @@ import (
 // shelfAddresses is the size of the mapping, and so the file's limit: 64 GiB, or 512 MiB with 32-bit addresses.
 const shelfAddresses = 512 << 20 << (7 * (bits.UintSize / 64))
 
+// replyHeadroom is the space that replies and cursors leave beyond the disk's reserve.
+const replyHeadroom = 64 << 20
+
 // shelfFile implements engine.Shelf with an unlinked file, which is never synced. It writes by system calls, so that
 // a full disk is an error and not a signal. It reads through a mapping, whose pages the kernel may evict. The zero
 // value refuses all values.
@@ -83,8 +86,20 @@ func (s *shelfFile) close() {
 	}
 }
 
-// Put implements engine.Shelf. It refuses an empty value, and one above slabBytes.
+// Put implements engine.Shelf for replies and cursors. They stay clear of the disk's reserve, so they displace neither
+// the saved rows nor each other.
 func (s *shelfFile) Put(b []byte) []byte {
+	if s.lacksRoom(replyHeadroom) {
+		return nil
+	}
+	return s.put(b)
+}
+
+// lacksRoom reports whether there is a file, and its disk can't spare some more bytes.
+func (s *shelfFile) lacksRoom(more int) bool { return s.file != nil && !s.hasRoom(more) }
+
+// put refuses an empty value, and one above slabBytes.
+func (s *shelfFile) put(b []byte) []byte {
 	if s.file == nil || len(b) == 0 || len(b) > slabBytes {
 		return nil
 	}
@@ -116,12 +131,18 @@ func (s *shelfFile) takeSlot(length int) (at int, found bool) {
 
 // Release implements engine.Shelf.
 func (s *shelfFile) Release(b []byte) bool {
-	at := uintptr(unsafe.Pointer(unsafe.SliceData(b))) - uintptr(unsafe.Pointer(unsafe.SliceData(s.mapped)))
-	if at >= uintptr(len(s.mapped)) {
+	if !s.holds(b) {
 		return false
 	}
-	s.freeSlot(int(at))
+	s.freeSlot(int(s.locate(b)))
 	return true
+}
+
+func (s *shelfFile) holds(b []byte) bool { return s.locate(b) < uintptr(len(s.mapped)) }
+
+// locate returns the offset of b in the mapping. For a slice of the heap, that is beyond its end.
+func (s *shelfFile) locate(b []byte) uintptr {
+	return uintptr(unsafe.Pointer(unsafe.SliceData(b))) - uintptr(unsafe.Pointer(unsafe.SliceData(s.mapped)))
 }
 
 func (s *shelfFile) freeSlot(at int) {
@@ -177,5 +198,5 @@ func (s rowShelf) Put(b []byte) []byte {
 	if len(b) < minShelvedBytes {
 		return nil
 	}
-	return s.shelfFile.Put(b)
+	return s.put(b)
 }

@@ -84,11 +84,11 @@ func TestShelfKeepsValuesApartAndReturnsTheirSpace(t *testing.T) {
 func TestShelfOnlyReusesSlotsOfAFullDisk(t *testing.T) {
 	disk := newFakeDisk(t)
 	s := disk.openShelf(t)
-	first := s.Put(make([]byte, 6144))
+	first := s.put(make([]byte, 6144))
 	disk.room.Store(-1)
-	require.Equal(t, s.Put(make([]byte, 6144)) == nil, true)
+	require.Equal(t, s.put(make([]byte, 6144)) == nil, true)
 	s.Release(first)
-	require.Equal(t, len(s.Put(make([]byte, 6000))), 6000)
+	require.Equal(t, len(s.put(make([]byte, 6000))), 6000)
 	require.Equal(t, s.measure(), 6144)
 }
 

@@ -30,7 +30,7 @@ func (w *worker) beginComparison(ctx context.Context) {
 	w.x.rowsMu.Lock()
 	defer w.x.rowsMu.Unlock()
 	if w.x.rows == nil {
-		w.x.rows = engine.New(w.x.definition, w.budget.Row, rowShelf{w.shelf})
+		w.x.rows = engine.New(w.x.definition, w.budget.Row, w.getRowShelf())
 	}
 	w.x.rows.BeginComparison()
 }

@@ -37,3 +37,31 @@ func (s *indexer) takeShelvedCursors() (taken []*cursor) {
 	}
 	return taken
 }
+
+func (w *worker) getRowShelf() rowShelf {
+	return rowShelf{shelfFile: w.shelf, lackedDisk: &w.lackedDisk}
+}
+
+// noteWantedShelf must precede the release of freed rows.
+func (w *worker) noteWantedShelf() {
+	if lacked := w.lackedDisk.Swap(false); lacked {
+		w.wantedShelf = w.shelf.measure() + w.x.rows.Memory()
+	}
+}
+
+// hasDiskRecovered reports whether to build an index again that was freed after a full disk. The space that its own
+// rows have released is no reason, or it would be built and freed in turn. But wantedShelf is an upper bound, so any
+// room earns a rare attempt.
+func (w *worker) hasDiskRecovered() bool {
+	if w.wantedShelf == 0 {
+		return false
+	}
+	w.mu.Lock()
+	mayGuess := w.x.recovery.MayGuess(w.readClock())
+	w.mu.Unlock()
+	if mayGuess {
+		return !w.shelf.lacksRoom(0)
+	}
+	missing := min(max(w.wantedShelf-w.shelf.measure(), 0), shelfAddresses)
+	return !w.shelf.lacksRoom(int(missing))
+}

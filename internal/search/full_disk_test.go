@@ -51,3 +51,26 @@ func TestRepliesAndCursorsGiveWayWhenTheDiskFills(t *testing.T) {
 		require.NoError(t, r.ask(readFromHeap).Err())
 	})
 }
+
+func TestIndexReturnsWhenTheDiskHasRoomAgain(t *testing.T) {
+	for _, c := range []struct {
+		room int64
+		wait time.Duration
+	}{{1 << 30, 3 * time.Second}, {1000, 10 * time.Minute}} {
+		synctest.Test(t, func(t *testing.T) {
+			disk := newFakeDisk(t)
+			r := startShelvedRig(t, disk)
+			disk.room.Store(-1)
+			r.store.fillTexts(200)
+			r.expectOverLimit("a")
+			pass(5 * time.Second)
+			reads := r.store.count(&r.store.reads)
+			disk.room.Store(1000) // less than the index has released and lacked
+			pass(time.Minute)
+			require.Equal(t, r.store.count(&r.store.reads), reads)
+			disk.room.Store(c.room)
+			pass(c.wait)
+			r.expectCount("a", 200)
+		})
+	}
+}

@@ -120,6 +120,8 @@ func (w *worker) considerRebuild(ctx context.Context) error {
 		census, err = w.takeCensus(ctx)
 	}
 
+	diskRecovered := w.hasDiskRecovered()
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err != nil {
@@ -129,7 +131,8 @@ func (w *worker) considerRebuild(ctx context.Context) error {
 	if due {
 		x.recovery.EndCensus(began, w.readClock(), census)
 	}
-	if !x.isRetired() && x.recovery.ShouldRebuild(w.readClock(), w.measureRoomLocked()) {
+	if !x.isRetired() && (diskRecovered || x.recovery.ShouldRebuild(w.readClock(), w.measureRoomLocked())) {
+		w.wantedShelf = 0
 		x.probation = true
 		x.tracker.Rebuild()
 	}

@@ -33,7 +33,7 @@ func (w *worker) loadRows(ctx context.Context) {
 			return err
 		}
 		read := func(b []byte) error { return cmp.Or(ctx.Err(), fill(b)) }
-		rows, err = engine.Load(w.x.definition, read, room, w.budget.Row, rowShelf{w.shelf})
+		rows, err = engine.Load(w.x.definition, read, room, w.budget.Row, w.getRowShelf())
 		return err
 	})
 	if ctx.Err() != nil {
@@ -44,7 +44,7 @@ func (w *worker) loadRows(ctx context.Context) {
 		w.note(fmt.Sprintf("the saved rows of an index are not used, so it is built from its documents: %v", err))
 	}
 	if err != nil {
-		rows = engine.New(w.x.definition, w.budget.Row, rowShelf{w.shelf})
+		rows = engine.New(w.x.definition, w.budget.Row, w.getRowShelf())
 	}
 	w.setRows(rows)
 	_ = w.account() // the next step notices that the index is freed

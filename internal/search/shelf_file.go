@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -191,12 +192,19 @@ func (s *shelfFile) measure() int64 {
 const minShelvedBytes = 256
 
 // rowShelf is the shelf as the indexes see it.
-type rowShelf struct{ *shelfFile }
+type rowShelf struct {
+	*shelfFile
+	lackedDisk *atomic.Bool // set when a value stays on the heap because the disk is full
+}
 
 // Put implements engine.Shelf.
 func (s rowShelf) Put(b []byte) []byte {
 	if len(b) < minShelvedBytes {
 		return nil
 	}
-	return s.put(b)
+	shelved := s.put(b)
+	if shelved == nil && s.lacksRoom(0) {
+		s.lackedDisk.Store(true)
+	}
+	return shelved
 }

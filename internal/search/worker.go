@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/datatools/respclient"
@@ -31,6 +32,10 @@ type worker struct {
 	unreadable      map[string]kv.Head // the damaged documents, with the versions in which they were expected
 	rereadAt        time.Time
 	uncompactedRows int // the number of rows of which a copy did not fit, or 0
+
+	lackedDisk  atomic.Bool // see rowShelf
+	wantedShelf int64       // the size of the shelf with which the freed rows may fit; 0 unless they have lacked disk
+
 	// These fields describe the rows since they were last accounted for.
 	modified   bool
 	addedBytes int
@@ -79,6 +84,7 @@ func (w *worker) step(ctx context.Context) error {
 	case control.Following:
 		return w.follow(ctx)
 	case control.Freed:
+		w.noteWantedShelf()
 		w.dropRows()
 		return w.considerRebuild(ctx)
 	}

@@ -72,7 +72,10 @@ func (r *Recovery) ShouldRebuild(now, room int64) bool {
 	}
 	growth := min(divide(r.latest.Documents, r.baseline.Documents), divide(r.latest.Bytes, r.baseline.Bytes))
 	estimate := r.bytesPerRow * float64(max(r.baseline.Documents, 1)) * growth
-	return estimate < fitShare*float64(room) || growth < 1 && now >= r.guessAt
+	return estimate < fitShare*float64(room) || growth < 1 && r.MayGuess(now)
 }
+
+// MayGuess reports whether the last failure is old enough for an attempt that no estimate supports.
+func (r *Recovery) MayGuess(now int64) bool { return now >= r.guessAt }
 
 func divide(a, b int64) float64 { return float64(a) / float64(max(b, 1)) }

@@ -178,3 +178,25 @@ func TestLostWriteStopsASave(t *testing.T) {
 		r.saveRows(t.Context(), 0)
 	})
 }
+
+// The router kills an indexer whose last save takes too long.
+func TestPeriodicSaveCoversAKilledLastSave(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := newFakeDisk(t)
+		r := startShelvedRig(t, disk)
+		pass(saveInterval + 2*time.Second)
+		periodic := require.ReadFile(t, disk.path())
+		r.store.fillTexts(1)
+		r.expectCount("a", 100)
+		r.stop()
+		require.NoError(t, os.Rename(disk.path(), r.file.draftPath()))
+		require.NoError(t, os.WriteFile(disk.path(), periodic, 0o600))
+
+		r.store.reads = 0
+		shelf := disk.openShelf(t)
+		r = startRig(t, r.store, disk.attach, func(s *indexer) { s.shelf = shelf })
+		r.expectCount("a", 100)
+		require.Equal(t, r.store.count(&r.store.reads), 1)
+		require.Equal(t, countUsedSlots(shelf), 200)
+	})
+}

@@ -120,5 +120,5 @@ func TestSearchSettingsAppearWithSearch(t *testing.T) {
 	k := dial(t, s)
 	k.expect("CONFIG SET search-default-dialect 2\r\nCONFIG GET search-d*", "+OK", "*2", "$22", "search-default-dialect", "$1", "2")
 	require.Equal(t, s.Settings().SearchDialect, 2)
-	k.expect("INFO search", "$148", "# Search", "search_number_of_indexes:0")
+	k.expect("INFO search", "$169", "# Search", "search_number_of_indexes:0")
 }

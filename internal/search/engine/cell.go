@@ -15,6 +15,7 @@ type cell struct {
 	texts   [][]byte  // of a tag or text field, as the document has them
 	numbers []float64 // of a numeric field; for a geo field, pairs of a longitude and a latitude
 	vectors []float32 // one after the other
+	digest  uint64    // of the JSON text of the vectors, or 0
 }
 
 func (c *cell) reset() {
@@ -99,6 +100,9 @@ func parsePoint(s string) (p geo.Point, ok bool) {
 
 // addMatches adds what the path of a field selects in a JSON text.
 func (e *extraction) addMatches(c *cell, f *field, text []byte) error {
+	if c.present { // see recallVectors
+		return e.take(len(c.vectors) * elementBytes)
+	}
 	doc := jsondoc.Open(text, new(jsondoc.Meter))
 	for n := range doc.Select(f.path) {
 		if err := e.addNode(c, f, &doc, n); err != nil {

@@ -46,7 +46,10 @@ type Index struct {
 	expiry      deadlines // of the keys
 	fieldExpiry deadlines // of the first field that expires in a hash
 
-	cells []cell // by field; empty between calls
+	digests vectorDigests
+
+	cells  []cell // by field; empty between calls
+	stored cell   // see holdsCell
 }
 
 // mark is the state of a row in a comparison with a listing.
@@ -76,6 +79,7 @@ func New(d *Definition, maxRowBytes int64, shelf Shelf) *Index {
 		indexed:     roaring.New(),
 		failed:      roaring.New(),
 		present:     make([]*roaring.Bitmap, len(d.fields)),
+		digests:     vectorDigests{byField: make([][]uint64, len(d.fields))},
 		cells:       make([]cell, len(d.fields)),
 	}
 	for _, f := range d.fields {
@@ -98,6 +102,9 @@ func (x *Index) Put(key string, d *command.Document) {
 		return
 	}
 	header := rowHeader{version: VersionOf(d.Head), expiry: d.Head.Expiry, fieldExpiry: d.FieldExpiry}
+	if x.definition.json {
+		x.recallVectors([]byte(key), d.Content)
+	}
 	err := x.definition.extract(x.cells, d, x.maxRowBytes)
 	if errors.Is(err, errRowTooLarge) {
 		x.refuseRow(&header)
@@ -129,16 +136,21 @@ func (x *Index) store(key []byte, header rowHeader) {
 		x.refuseRow(&header)
 	}
 	row, added := x.keys.add(key)
-	if !added {
+	isRewrite := !added && header.cause == "" && x.indexed.Contains(row)
+	if !added && !isRewrite {
 		x.clearRow(row)
 	}
 	*element(&x.versions, row) = header.version
 	*element(&x.marks, row) = confirmed
 	x.expiry.set(row, header.expiry)
 	x.fieldExpiry.set(row, header.fieldExpiry)
-	if header.cause == "" {
+	x.digests.set(row, x.cells)
+	switch {
+	case isRewrite:
+		x.replaceValues(row)
+	case header.cause == "":
 		x.addValues(row)
-	} else {
+	default:
 		x.failed.Add(row)
 		x.causes.set(row, []byte(header.cause))
 		x.lastFailed = row
@@ -280,7 +292,7 @@ func (x *Index) Memory() int64 {
 	const fieldBytes = 512 // of an empty column
 	bitmap := len(x.marks) / 8
 	n := x.keys.memory() + sliceBytes(x.versions) + sliceBytes(x.marks) + bitmap + x.causes.memory()
-	n += x.expiry.memory() + x.fieldExpiry.memory()
+	n += x.expiry.memory() + x.fieldExpiry.memory() + x.digests.memory()
 	for i, c := range x.columns {
 		n += fieldBytes + c.memory()
 		if x.present[i] != nil {

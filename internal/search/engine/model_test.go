@@ -104,6 +104,8 @@ func (m *model) change(writes int) {
 		if m.IntN(removalOdds) == 0 {
 			delete(m.documents, key)
 			m.index.Put(key, pick(m, []*command.Document{nil, {Head: headOf(kv.TypeString, 1)}}))
+		} else if old := m.documents[key]; old != nil && m.IntN(2) == 0 {
+			m.put(m.generateRewrite(old))
 		} else {
 			m.put(m.generateDocument(key))
 		}
@@ -177,6 +179,30 @@ func (m *model) generateDocument(key string) *modelDocument {
 	return d
 }
 
+// generateRewrite returns a document with a new version and expiry, in which at most one indexed field has changed.
+func (m *model) generateRewrite(old *modelDocument) *modelDocument {
+	d := m.generateDocument(old.key)
+	changed := m.IntN(12)
+	if changed != 0 {
+		d.tags = old.tags
+	}
+	if changed != 1 {
+		d.numbers = old.numbers
+	}
+	if changed != 2 {
+		d.points = old.points
+	}
+	if changed != 3 {
+		d.vectors = old.vectors
+	}
+	for i := range d.texts {
+		if changed != 4+i {
+			d.texts[i] = old.texts[i]
+		}
+	}
+	return d
+}
+
 func (m *model) join(one func() string, separator string) string {
 	var list []string
 	for range 1 + m.IntN(1+m.IntN(6)) {
@@ -214,7 +240,7 @@ func (m *model) generateVector() []float32 {
 }
 
 func (m *model) encode(d *modelDocument) (encoded *command.Document) {
-	fields := map[string][]any{}
+	fields := map[string][]any{"other": {m.IntN(1000)}} // is not indexed, and moves the fields behind it
 	for _, tag := range d.tags {
 		fields["tag"] = append(fields["tag"], tag)
 	}

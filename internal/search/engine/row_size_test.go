@@ -130,7 +130,7 @@ func TestCompactKeepsOnlyTheRows(t *testing.T) {
 		x.Remove(fmt.Sprint(i))
 	}
 	compacted := must(x.Compact(math.MaxInt64, proceed))
-	if !bytes.Equal(save(compacted), want) || compacted.Memory() != sampleIndex().Memory() {
+	if !bytes.Equal(save(compacted), want) || compacted.Memory() != must(load(x.Definition(), want)).Memory() {
 		t.Errorf("the rows have changed, or take %d of %d bytes", compacted.Memory(), x.Memory())
 	}
 	if _, err := x.Compact(compacted.Memory()-1, proceed); !errors.Is(err, ErrTooLarge) {

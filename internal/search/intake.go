@@ -14,10 +14,14 @@ import (
 
 // While no request waits, the pause between two cuts halves after a batch of more than largeBatch changes, and
 // doubles after another. So the writes share the router's fixed cost of a cut, while a search finds few changes to
-// apply. The store's log must hold the writes of one pause.
+// apply. The store's log must hold the writes of one pause. It drops their values first, so a batch is also large
+// above largeBatchBytes. During a search, the pause is busyPause, and none follows a large batch. That does not apply
+// to cuts which read more than fewBusyKeys.
 const (
 	busyPause, idlePause = 20 * time.Millisecond, 200 * time.Millisecond
 	largeBatch           = 256
+	largeBatchBytes      = 128 << 10
+	fewBusyKeys          = 16
 )
 
 // intake takes the cuts.
@@ -25,6 +29,8 @@ type intake struct {
 	*indexer
 	// lost means that a batch was not delivered, so that the next one counts as broken.
 	lost bool
+	// readsManyKeys means that the last cut had more than fewBusyKeys.
+	readsManyKeys bool
 }
 
 // cutPlan is a request for a cut, with the indexes whose prefixes it has.
@@ -45,16 +51,22 @@ func (s *indexer) runIntake(ctx context.Context) {
 		s.mu.Lock()
 		s.mu.storeErr = err
 		s.mu.intakeAt = time.Now()
+		hurries := len(s.mu.demand) > 0 && !in.readsManyKeys
 		s.mu.Unlock()
 		if err != nil {
 			_ = outage.BackOff(ctx) // the loop checks ctx
 			continue
 		}
 		outage = respclient.Outage{}
-		if large {
+		switch {
+		case hurries && large:
+			pause = 0
+		case hurries:
+			pause = busyPause
+		case large:
 			pause = max(pause/2, busyPause)
-		} else {
-			pause = min(2*pause, idlePause)
+		default:
+			pause = min(max(2*pause, busyPause), idlePause)
 		}
 		timer.Reset(pause)
 		select {
@@ -68,6 +80,7 @@ func (s *indexer) runIntake(ctx context.Context) {
 // takeCut takes one cut and delivers it. It reports whether the batch was large, or broken as after an overflow.
 func (in *intake) takeCut(ctx context.Context) (large bool, err error) {
 	plan := in.planCut()
+	in.readsManyKeys = len(plan.busy) > fewBusyKeys
 	b, err := in.store.takeCut(ctx, plan.cutRequest)
 	if err != nil {
 		return false, err
@@ -82,7 +95,7 @@ func (in *intake) takeCut(ctx context.Context) (large bool, err error) {
 		return false, err
 	}
 	in.deliver(ctx, plan, b, definitions)
-	return b.broken || len(b.entries) > largeBatch, nil
+	return b.broken || len(b.entries) > largeBatch || b.loggedBytes > largeBatchBytes, nil
 }
 
 // planCut numbers the next cut. Only the indexes that are being searched pay for a transaction or a journal write.

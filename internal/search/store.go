@@ -33,6 +33,8 @@ type batch struct {
 	broken  bool
 	stale   bool    // the cut may be older than its request
 	entries []entry // a later entry of a key replaces an earlier one
+	// loggedBytes is the size of the records in the log, whether or not it has kept their values.
+	loggedBytes int64
 	// sealFailed means that the busy keys could not be read.
 	sealFailed bool
 }

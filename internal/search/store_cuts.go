@@ -124,6 +124,7 @@ func (c *storeClient) decodeBatch(reply cutReply) (batch, error) {
 		if value, rest, ok = changes.NextChange(rest, &e); !ok {
 			return batch{}, changes.ErrMalformed
 		}
+		b.loggedBytes += int64(e.Head.Length)
 		b.entries = append(b.entries, entry{key: string(e.Key), head: e.Head, document: c.decodeRecord(e.Head, value, b.now)})
 	}
 	if encoded.Sealed && reply.sealed {

@@ -97,6 +97,7 @@ func (w *worker) readChanged(ctx context.Context, unread []entry, cut control.Cu
 		return nil
 	}
 	ahead := map[string]int64{} // the sizes of their documents
+	var unpaged []string        // those of them whose values the log has dropped
 	failed, err := w.readRows(ctx, unread, func(e entry, d *command.Document) {
 		var size int64
 		if d != nil {
@@ -104,6 +105,9 @@ func (w *worker) readChanged(ctx context.Context, unread []entry, cut control.Cu
 		}
 		if !isAsOf(d, engine.VersionOf(e.head), cut.Now) {
 			ahead[e.key] = size
+			if d != nil && int64(d.Head.Length) >= size {
+				unpaged = append(unpaged, e.key)
+			}
 		}
 		if searched && d != nil {
 			w.recent.add(e.key, d)
@@ -115,6 +119,11 @@ func (w *worker) readChanged(ctx context.Context, unread []entry, cut control.Cu
 	t := &w.x.tracker
 	if len(ahead) > 0 {
 		t.NoteReadAhead(w.mu.nextCut)
+	}
+	if control.IsScattered(len(ahead), len(unread)) {
+		for _, key := range unpaged {
+			delete(ahead, key)
+		}
 	}
 	for key, size := range ahead {
 		t.Busy.Add(key, w.mu.nextCut, size, w.budget.Document)

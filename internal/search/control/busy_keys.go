@@ -29,6 +29,11 @@ type busyKey struct {
 	bytes     int64
 }
 
+// IsScattered reports whether writes are spread over many keys, because over a quarter of some reads have found their
+// key unchanged. A key whose value the log can carry must then not become busy: such keys would prolong each cut, and
+// so make the log drop more values.
+func IsScattered(changed, reads int) bool { return 4*changed < 3*reads }
+
 // Add marks a key whose document has a size, unless that is its first time or the documents would exceed maxBytes.
 func (b *BusyKeys) Add(key string, cut uint64, size, maxBytes int64) {
 	if !b.candidates[key] {

@@ -33,7 +33,15 @@
 // The log has the value of each document that needs no page. The indexer reads the others after the cut, which is
 // unusable if one of them has changed again. A key to which that happens twice is then read inside the transaction
 // that places the cut (control.BusyKeys). The price is that saturating writers of thousands of paged documents can
-// starve an index's searches. Rejected: slowing those writers down.
+// starve an index's searches. So can those of smaller ones, if the log fills with values between two cuts.
+//
+// With --search-holds-writers, a search that is behind asks the router to hold those writers (holds.go). The router
+// rations the time (resp.HoldRation), so a stalled indexer can't prolong a hold. A connection is a heavy writer after
+// a few writes during the hold. Rejected: holds by default, because writes are promised never to wait for an index;
+// tracking who wrote the backlog, for which every write would pay.
+//
+// A rewrite replaces only the values that differ from the row's (engine/rewrite.go). Rejected: one digest for all
+// values of a row, with which an indexed counter would have its texts tokenized again.
 //
 // An index's searches pause during a comparison. A write that a crashed router had sent to one server needs none,
 // because it enters the log when it is copied to another. Rejected: ending the log whenever a server returns, which

@@ -39,9 +39,10 @@ type indexer struct {
 	// searchRows is replaced by tests, which need a query that blocks or panics.
 	searchRows func(*engine.Index, *engine.Query, int64, func() error, func(int64) error) (*engine.Result, error)
 
-	cutWanted signal
-	workers   sync.WaitGroup
-	mu        struct {
+	cutWanted  signal
+	holdWanted signal
+	workers    sync.WaitGroup
+	mu         struct {
 		sync.Mutex
 		indexes map[string]*index // by name
 		// logged has the indexes whose prefixes the store logs: those with a valid definition, and the retired ones.
@@ -49,8 +50,9 @@ type indexer struct {
 		logged []*index
 		// demand counts the searches in progress, by the name of their index.
 		demand     map[string]int
-		unsaved    bool // the rows have changed since they were saved
-		compacting bool // a worker is copying its rows
+		behind     map[*request]*index // see noteBehind
+		unsaved    bool                // the rows have changed since they were saved
+		compacting bool                // a worker is copying its rows
 
 		nextCut    uint64        // the number of the first cut that is not requested yet
 		definedAt  uint64        // indexes is as new as the cut with this number
@@ -109,6 +111,8 @@ func newIndexer(st store, budget control.Budget, file *rowFile, note func(string
 	s.mu.indexes = map[string]*index{}
 	s.cursors.byIndex = map[string]map[int64]*cursor{}
 	s.mu.demand = map[string]int{}
+	s.mu.behind = map[*request]*index{}
+	s.holdWanted = newSignal()
 	s.mu.nextCut = 1
 	s.mu.cutArrived = make(chan struct{})
 	s.mu.intakeAt = s.began
@@ -120,6 +124,7 @@ func (s *indexer) run(ctx context.Context, link *indexerlink.Child, cancel func(
 	context.AfterFunc(ctx, func() { _ = link.Close() })
 	var tasks sync.WaitGroup
 	tasks.Go(func() { s.reportStatus(ctx, link) })
+	tasks.Go(func() { s.requestHolds(ctx, link) })
 	tasks.Go(func() { s.runIntake(ctx) })
 	tasks.Go(func() { s.keepHouse(ctx) })
 	tasks.Go(func() { s.keepRowFile(ctx) })

@@ -26,7 +26,8 @@ type rig struct {
 	parent *indexerlink.Parent
 	stop   func() // returns when the rows are saved
 
-	reports atomic.Int64 // the number of statuses that the router has received
+	reports atomic.Int64             // the number of statuses that the router has received
+	held    atomic.Pointer[[]string] // the prefixes of the latest request for a hold
 }
 
 // startRig starts an indexer. Each function of adjust may change it before that.
@@ -37,6 +38,7 @@ func startRig(t *testing.T, store *fakeStore, adjust ...func(*indexer)) *rig {
 	for _, change := range adjust {
 		change(r.indexer)
 	}
+	r.parent.OnHold = func(prefixes []string) { r.held.Store(&prefixes) }
 	store.locked(store.breakLogLocked)
 	ctx, cancel := context.WithCancel(context.Background())
 	var tasks sync.WaitGroup

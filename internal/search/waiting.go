@@ -24,8 +24,9 @@ const (
 var (
 	//lint:ignore ST1005 clients match this text
 	errUnknownIndex = errors.New(indexerlink.UnknownIndex)
-	errOverloaded   = errors.New("BUSY the indexer can't keep up with the writes and queries, or the store does not respond; try again")
-	errClientGone   = errors.New("ERR the command was canceled")
+	errOverloaded   = errors.New("BUSY the indexer can't keep up with the writes and queries, or the store does not respond; " +
+		"try again, or let searches slow down heavy writers with --search-holds-writers")
+	errClientGone = errors.New("ERR the command was canceled")
 	// errDropped makes a request look for its index again.
 	errDropped = errors.New("the index was dropped")
 )
@@ -65,6 +66,7 @@ func (r *request) addDemand(name string) (remove func()) {
 	return func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
+		r.noteCaughtUpLocked()
 		r.mu.demand[name]--
 		if r.mu.demand[name] == 0 {
 			delete(r.mu.demand, name)
@@ -125,6 +127,7 @@ func (r *request) awaitRows(x *index, ticket uint64) (view, error) {
 	if err := r.enqueue(x, w); err != nil {
 		return view{}, err
 	}
+	r.noteBehind(x)
 	a, err := await(r, w.admitted, x)
 	if err == nil {
 		return a.view, a.err
@@ -165,6 +168,7 @@ func await[T any](r *request, ready <-chan T, x *index) (value T, err error) {
 			return value, nil
 		case <-r.ticker.C:
 			err = r.countTick(r.findObstacle(x))
+			r.noteBehind(x)
 		case <-r.call.Context.Done():
 			err = errClientGone
 		}

@@ -30,6 +30,7 @@ type Host interface {
 	SaveHost
 	ScriptHost
 	SearchHost
+	HoldHost
 	ShutdownHost
 	SlowLogHost
 	StandbyHost

@@ -74,7 +74,8 @@ func (s *Session) MustReturnJobs() bool { return s.client.jobs.move == mustRetur
 
 // AwaitsMove reports whether a script has taken a job, and the store has yet to answer a later command.
 func (s *Session) AwaitsMove() bool {
-	pending := s.replies.len() > 0 && !s.Blocked() || s.dispatcher.wait == waitPause || s.dispatcher.awaitsMemory()
+	d := &s.dispatcher
+	pending := s.replies.len() > 0 && !s.Blocked() || d.wait == waitPause || d.wait == waitHold || d.awaitsMemory()
 	return s.client.jobs.move == moving && pending
 }
 

@@ -129,6 +129,10 @@ func (*testHost) StartSave(SaveRequest) SaveStart { return SaveDisabled }
 
 func (*testHost) StartSync(SyncRequest) bool { return false }
 
+func (*testHost) WriterHold() *Hold { return nil }
+
+func (*testHost) WakeAfterHold(step.ConnID, *Hold) {}
+
 func (h *testHost) SearchDialect() int { return h.searchDialect }
 
 func (h *testHost) StartSearch(r SearchRequest) bool {

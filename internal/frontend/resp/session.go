@@ -133,7 +133,7 @@ func (s *Session) Closing() bool {
 // Quit makes the session reply to its pending commands and read no more input.
 func (s *Session) Quit() {
 	s.client.quitting = true
-	if s.dispatcher.awaitsMemory() {
+	if s.dispatcher.awaitsMemory() || s.dispatcher.wait == waitHold {
 		s.client.jobs.move = mustReturn // the command may be the worker's record of its job
 	}
 }

@@ -28,6 +28,10 @@ const SearchStopTimeout = 250 * time.Millisecond
 type Indexer interface {
 	// IsRunning reports whether a process takes commands.
 	IsRunning() bool
+	// WriterHold returns the present hold, or nil.
+	WriterHold() *resp.Hold
+	// AfterHold calls f on another goroutine when a hold has ended.
+	AfterHold(hold *resp.Hold, f func())
 	// Ask starts a process if there is none, and then acts like indexerlink.Parent.Ask. If no process takes the
 	// command within a few seconds, the error wraps ErrNoIndexer.
 	Ask(ctx context.Context, request []byte, relay func(slice []byte) error) (reply []byte, err error)

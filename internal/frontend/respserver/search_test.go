@@ -25,6 +25,8 @@ import (
 type fakeIndexer struct {
 	running atomic.Bool
 	asked   chan *question
+	hold    atomic.Pointer[resp.Hold]
+	held    chan func() // wakes a connection that waits for the hold
 }
 
 type question struct {
@@ -64,7 +66,7 @@ func (q *question) relayStart(reply []byte, relay func([]byte) error) ([]byte, e
 }
 
 func startSearchPort(t *testing.T, adjust func(*Config)) (*Server, *fakeIndexer) {
-	x := &fakeIndexer{asked: make(chan *question, 8)}
+	x := &fakeIndexer{asked: make(chan *question, 8), held: make(chan func(), 8)}
 	x.running.Store(true)
 	s, _ := startPort(t, func(c *Config) {
 		c.Indexer, c.Submit = x, c.Engine.(*mapEngine).Submit

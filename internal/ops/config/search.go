@@ -33,6 +33,9 @@ func (r *Router) searchRows() []Setting {
 			help: "Memory for search indexes, {range}; auto = 1/4 of the process's memory limit. While an index " +
 				"exists, it is taken from the router's other budgets. Above it, the largest index is unloaded and " +
 				"its searches fail, while writes go on."},
+		{flag: "search-holds-writers", value: boolean(&r.SearchHoldsWriters),
+			help: "Let a search that falls behind hold the heavy writers of its index, for up to 250 ms at a time " +
+				"and half of the time in all."},
 		{flag: "search-default-dialect", value: dialect, initial: usualDialect, unlisted: true, Config: "search-default-dialect",
 			agree: true, compared: func() string { return pick(dialect.format() == usualDialect, "", dialect.format()) },
 			help: "Dialect of a search query without DIALECT, {range}."},

@@ -16,6 +16,7 @@ var flagNames = map[string]string{
 	"commandlog-execution-slower-than": "slowlog-log-slower-than", "commandlog-slow-execution-max-len": "slowlog-max-len",
 	"bf-error-rate": "bf-error-rate", "bf-initial-size": "bf-initial-size", "bf-expansion-factor": "bf-expansion-factor",
 	"search-memory": "search-memory", "search-default-dialect": "search-default-dialect",
+	"search-holds-writers": "search-holds-writers",
 }
 
 // group is a list of patterns for the names of directives, with what is said about them.

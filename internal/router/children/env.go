@@ -18,5 +18,6 @@ type Env struct {
 	BackupDir, DumpName string
 
 	// For an Indexer:
-	SearchMemory int64 // the process's limit in bytes
+	SearchMemory       int64 // the process's limit in bytes
+	SearchHoldsWriters bool
 }

@@ -36,6 +36,7 @@ type Indexer struct {
 	log    *zap.Logger
 	launch indexerLauncher
 	memory int64 // the process's limit in bytes
+	holds  writerHolds
 
 	stopping   context.Context // ends when the process must save its rows and exit
 	stop       context.CancelFunc
@@ -66,11 +67,13 @@ func NewIndexer(env Env) *Indexer {
 	env.Log = lograte.Limit(env.Log)
 	x := newIndexer(env.Log, launchDsctlIndexer(env))
 	x.memory = env.SearchMemory
+	x.holds.enabled = env.SearchHoldsWriters
 	return x
 }
 
 func newIndexer(log *zap.Logger, launch indexerLauncher) *Indexer {
 	x := &Indexer{log: log, launch: launch}
+	x.holds.origin = time.Now()
 	x.stopping, x.stop = context.WithCancel(context.Background())
 	x.killed, x.kill = context.WithCancel(context.Background())
 	x.mu.state.Phase = IndexerNotNeeded

@@ -85,6 +85,7 @@ func (x *Indexer) runProcess() error {
 		Indexer: x, process: process, link: indexerlink.NewParent(process.conn),
 		reports: make(chan indexerlink.Status, 1), linkEnded: make(chan struct{}),
 	}
+	run.link.OnHold = x.holds.request
 	go run.readLink()
 	err = run.watch()
 	_ = run.link.Close()
@@ -104,6 +105,7 @@ type indexerRun struct {
 
 func (r *indexerRun) readLink() {
 	defer close(r.linkEnded)
+	defer r.holds.request(nil)
 	r.linkErr = r.link.Serve(func(s indexerlink.Status) {
 		select {
 		case <-r.reports:

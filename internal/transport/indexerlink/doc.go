@@ -12,6 +12,7 @@
 //	                    reply     a short reply or the end of a long one, as the client gets it
 //	                    abort     the indexer has dropped the rest of a reply
 //	                    status    a Status, which is also the sign of life
+//	                    hold      the prefixes whose heavy writers should wait, or none to end that
 //
 // The router always reads the link. A long reply waits in the indexer, so a client that does not read delays no
 // other. Both ends come from one installation, so the format has no version.

@@ -25,6 +25,7 @@ const (
 	kindSlice
 	kindAbort
 	kindStatus
+	kindHold
 )
 
 type header struct {

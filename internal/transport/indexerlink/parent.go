@@ -20,6 +20,9 @@ var ErrAborted = errors.New("the indexer has dropped the reply")
 
 // Parent is the router's end of the link.
 type Parent struct {
+	// OnHold gets the arguments of Child.RequestHold, unless it is nil. Set it before Serve. It must not block.
+	OnHold func(prefixes []string)
+
 	frames   *framer
 	outgoing chan frame // written by Serve, so that Ask does not block on an indexer that does not read
 	closed   chan struct{}
@@ -59,9 +62,12 @@ func (p *Parent) Serve(report func(Status)) error {
 		if err != nil {
 			return err
 		}
-		if h.kind == kindStatus {
+		switch h.kind {
+		case kindStatus:
 			err = p.readStatus(h, report)
-		} else {
+		case kindHold:
+			err = p.readHold(h)
+		default:
 			err = p.readAnswer(h)
 		}
 		if err != nil {

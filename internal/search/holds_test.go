@@ -1,0 +1,37 @@
+package search
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/distributedstorage/ds/internal/test/require"
+)
+
+func TestOnlyASearchThatIsBehindAsksForAHold(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newFakeStore(1)
+		store.latency = time.Millisecond
+		r := startRig(t, store)
+		r.create("a")
+		r.create("b")
+		r.expectCount("a", 0)
+		require.Equal(t, r.held.Load(), nil)
+
+		store.locked(func() { store.latency = waitTick })
+		store.set("a0", &record{fields: map[string]string{"t": "x"}, paged: true})
+		answered := make(chan struct{})
+		go func() {
+			defer close(answered)
+			r.expectCount("a", 1)
+		}()
+		for r.held.Load() == nil {
+			pass(time.Millisecond)
+		}
+		require.Equal(t, fmt.Sprint(*r.held.Load()), "[a]")
+		<-answered
+		synctest.Wait()
+		require.Equal(t, len(*r.held.Load()), 0)
+	})
+}

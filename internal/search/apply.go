@@ -98,11 +98,13 @@ func (w *worker) readChanged(ctx context.Context, unread []entry, cut control.Cu
 	}
 	ahead := map[string]int64{} // the sizes of their documents
 	var unpaged []string        // those of them whose values the log has dropped
+	var readBytes int64
 	failed, err := w.readRows(ctx, unread, func(e entry, d *command.Document) {
 		var size int64
 		if d != nil {
 			size = int64(len(d.Content))
 		}
+		readBytes += size
 		if !isAsOf(d, engine.VersionOf(e.head), cut.Now) {
 			ahead[e.key] = size
 			if d != nil && int64(d.Head.Length) >= size {
@@ -120,7 +122,10 @@ func (w *worker) readChanged(ctx context.Context, unread []entry, cut control.Cu
 	if len(ahead) > 0 {
 		t.NoteReadAhead(w.mu.nextCut)
 	}
-	if control.IsScattered(len(ahead), len(unread)) {
+	if control.ExceedsBusyKeys(len(unread), readBytes, w.budget) {
+		t.Busy.Clear()
+		clear(ahead)
+	} else if control.IsScattered(len(ahead), len(unread)) {
 		for _, key := range unpaged {
 			delete(ahead, key)
 		}

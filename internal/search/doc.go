@@ -33,7 +33,8 @@
 // The log has the value of each document that needs no page. The indexer reads the others after the cut, which is
 // unusable if one of them has changed again. A key to which that happens twice is then read inside the transaction
 // that places the cut (control.BusyKeys). The price is that saturating writers of thousands of paged documents can
-// starve an index's searches. So can those of smaller ones, if the log fills with values between two cuts.
+// starve an index's searches. So can those of smaller ones, if the log fills with values between two cuts. The keys
+// of a bulk update do not become busy, because reading some of them with each cut delays the others.
 //
 // With --search-holds-writers, a search that is behind asks the router to hold those writers (holds.go). The router
 // rations the time (resp.HoldRation), so a stalled indexer can't prolong a hold. A connection is a heavy writer after

@@ -10,6 +10,8 @@ const (
 	maxBusyKeys = 1024
 	// calmCuts is the number of cuts without a change after which a key is not busy any more.
 	calmCuts = 64
+	// manyReads tells a bulk update from a few large documents, which may be busy whatever their size.
+	manyReads = 32
 )
 
 // BusyKeys holds the keys that were rewritten between a cut and their read. A read after the cut may never find
@@ -33,6 +35,12 @@ type busyKey struct {
 // key unchanged. A key whose value the log can carry must then not become busy: such keys would prolong each cut, and
 // so make the log drop more values.
 func IsScattered(changed, reads int) bool { return 4*changed < 3*reads }
+
+// ExceedsBusyKeys reports whether the documents that one cut has left to be read are more than busy keys could cover.
+// Reading a part of them with each cut would only take time from the others.
+func ExceedsBusyKeys(reads int, bytes int64, b Budget) bool {
+	return reads > manyReads && bytes > b.Backlogs
+}
 
 // Add marks a key whose document has a size, unless that is its first time or the documents would exceed maxBytes.
 func (b *BusyKeys) Add(key string, cut uint64, size, maxBytes int64) {

@@ -75,8 +75,8 @@ func (s sampleSession) causeAccident() {
 
 // causeLongAccident also fills several segments.
 func (s sampleSession) causeLongAccident() {
-	for range 12 {
-		s.call("SET", "added", strings.Repeat("x", 1<<20))
+	for i := range 12 { // an equal value would not be written again
+		s.call("SET", "added", strings.Repeat(string(rune('a'+i)), 1<<20))
 	}
 	s.causeAccident()
 }

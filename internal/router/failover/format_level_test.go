@@ -38,7 +38,7 @@ func TestUpgradeFormat(t *testing.T) {
 	s.awaitReply(s.leader(), "or later on router 2 (not connected);", "DS", "FORMAT", "UPGRADE")
 	s.start(2)
 	lead := s.leader()
-	s.awaitReply(lead, "level:3", "DS", "FORMAT", "UPGRADE")
+	s.awaitReply(lead, fmt.Sprint("level:", int(kv.NewestLevel)), "DS", "FORMAT", "UPGRADE")
 	s.awaitReply(lead, "OK", "JSON.SET", "k", "$", "[1]")
 	s.stop(lead)
 	s.awaitReply(s.leader(), "[1]", "JSON.GET", "k")

@@ -143,6 +143,9 @@ func (c *planRun) step() (*observation, move, error) {
 		return nil, move{}, err
 	}
 	m := c.plan.chooseMove(o)
+	if o.givesUpData(m) {
+		m = c.confirmArchive(o, m)
+	}
 	switch m.kind {
 	case moveChange:
 		err := c.site.changeStanding(m.standing, o.newest)
@@ -161,6 +164,17 @@ func (c *planRun) step() (*observation, move, error) {
 		}
 	}
 	return o, m, nil
+}
+
+// confirmArchive returns m if no handover has followed the observed header.
+func (c *planRun) confirmArchive(o *observation, m move) move {
+	if err := c.poll(); err != nil {
+		return retryf("%v", err)
+	}
+	if o.isOutdatedBy(c.tail.findNewest()) {
+		return move{kind: moveWait, reason: errHandedOver.Error()}
+	}
+	return m
 }
 
 // errSegmentTaken is a transient failure of a handover. A slow site may meet it each time.

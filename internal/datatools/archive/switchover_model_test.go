@@ -102,6 +102,7 @@ type modelCommand struct {
 	began   int64
 	view    *observation // of the archive
 	pending func()
+	next    func() // follows pending
 	result  *move
 
 	listed   bool
@@ -353,7 +354,7 @@ func (w *world) stepCommand(c *modelCommand) {
 	case w.lagging == c:
 	case c.pending != nil:
 		c.pending()
-		c.pending = nil
+		c.pending, c.next = c.next, nil
 	case c.view == nil && (s.fault.hits(polls) || s.fault.hits(listings) && !c.listed):
 		c.listed = false
 		c.view = &observation{archiveErr: s.fault.err, outage: w.measureSince(max(c.began, s.fault.since))}
@@ -381,6 +382,14 @@ func (w *world) prepareMove(c *modelCommand, o *observation, m move) {
 	switch m.kind {
 	case moveChange:
 		c.pending = func() { w.change(s, o.standing, m.standing) }
+		if o.givesUpData(m) {
+			change := c.pending
+			c.pending = func() {
+				if !s.fault.hits(polls) && !o.isOutdatedBy(w.findNewest()) {
+					c.next = change
+				}
+			}
+		}
 	case moveHandOver:
 		arrive := func() {
 			if w.create(o.newest.followWithHandover(m.handover), nil) {
@@ -664,4 +673,25 @@ func TestForcedPromotionModel(t *testing.T) {
 			w.failf("the old site is %s, and the new one %s", old.role, next.role)
 		}
 	}
+}
+
+// dsctl standby start stalls after it has read the archive. Meanwhile the store is promoted, written and demoted again.
+func TestStalledStartKeepsLaterWrites(t *testing.T) {
+	w := newWorld(t, 0, map[string]int{})
+	s := w.stores[0]
+	run := func(name string) {
+		w.beginCommand(s, name)
+		w.settle()
+	}
+	run("demote")
+	stalled := w.beginCommand(s, "start")
+	w.stepCommand(stalled)
+	w.commands = nil
+	run("promote")
+	w.acceptWrite(s)
+	w.change(s, s.standing, s.toDemoted(w.findNewest()))
+	for range 3 {
+		w.stepCommand(stalled)
+	}
+	require.Equal(t, s.role, roles.Demoted)
 }

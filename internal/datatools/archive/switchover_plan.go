@@ -56,6 +56,10 @@ func (o *observation) isOutdatedBy(newest *header) bool {
 	return o.newest != nil && o.newest.Handover.Segment != newest.Handover.Segment
 }
 
+// givesUpData reports whether a move makes the store a standby. Such a move must not rest on an outdated header: the
+// store may have been promoted, written and demoted again since that header said that the archive had all its writes.
+func (o *observation) givesUpData(m move) bool { return m.standing.role.Follows() && !o.role.Follows() }
+
 type moveKind int
 
 const (

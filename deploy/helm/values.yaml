@@ -69,7 +69,7 @@ spread:
   lookUpZones: true
 
 router:
-  # Any settings of docs/settings.md that the chart does not set, such as {maxmemory: 2gb}.
+  # Any settings of docs/reference/settings.md that the chart does not set, such as {maxmemory: 2gb}.
   # {redeliver: "queue:*,schedule,retry"} protects the popped jobs of Sidekiq: see docs/collections.md.
   # {search-memory: 384MiB} gives search indexes more than a quarter of the memory limit: see docs/search.md.
   settings: {}

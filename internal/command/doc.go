@@ -10,7 +10,7 @@
 //
 //	func getRange(r *Record, a *Args, e *Env) Reply { … }
 //
-// Add test cases to TestCommands, and regenerate docs/commands.md with
+// Add test cases to TestCommands, and regenerate docs/reference/commands.md with
 //
 //	go test ./internal/frontend/resp -run Page -write
 //

@@ -22,10 +22,10 @@
 //
 // # JSON Lines
 //
-// services/dsctl/output.md has an example of each type. In a collection, a text that is not UTF-8 is an object with
-// the field base64. On input, invalid UTF-8 and an expiry that looks like seconds are errors, and an array
-// of more than 256 KiB must be the last field of its line. A hash field that expires has a third element,
-// in Unix milliseconds. The value of a JSON document, whose type is ReJSON-RL, is its text as a string.
+// docs/reference/dsctl-output.md has an example of each type. In a collection, a text that is not UTF-8 is an
+// object with the field base64. On input, invalid UTF-8 and an expiry that looks like seconds are errors, and an
+// array of more than 256 KiB must be the last field of its line. A hash field that expires has a third element, in
+// Unix milliseconds. The value of a JSON document, whose type is ReJSON-RL, is its text as a string.
 //
 // A stream is a list of rows. The entries come by ID, and each group before its consumers and pending
 // entries. The row "stream" occurs at most once, anywhere before the groups. ENTRIES-READ is -1 if it is

@@ -13,21 +13,21 @@ import (
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-var write = flag.Bool("write", false, "regenerate docs/commands.md")
+var write = flag.Bool("write", false, "regenerate docs/reference/commands.md")
 
 const commandsPageHeader = `# Commands
 
 The store has %d of the %d commands and subcommands of Redis 7.4 and Valkey 8. [The others](#missing) fail with an
 error that gives the reason. ` + "`COMMAND DOCS`" + ` and [Redis' documentation](https://redis.io/docs/latest/commands/)
-describe the arguments. [Redis compatibility](redis.md) says which version the replies follow.
-CLUSTER, READONLY, READWRITE and ASKING need [--cluster](connecting.md#cluster).
+describe the arguments. [Redis compatibility](../redis.md) says which version the replies follow.
+CLUSTER, READONLY, READWRITE and ASKING need [--cluster](../connecting.md#cluster).
 
 <!-- This page is generated from the command table by ` + "`go test ./internal/frontend/resp -write`" + `. -->
 `
 
-// docs/commands.md matches the command table. With -write, the test regenerates it.
+// docs/reference/commands.md matches the command table. With -write, the test regenerates it.
 func TestCommandsPage(t *testing.T) {
-	const path = "../../../docs/commands.md"
+	const path = "../../../docs/reference/commands.md"
 	page := commandsPage(referenceNames(t))
 	if *write {
 		require.NoError(t, os.WriteFile(path, []byte(page), 0o644))

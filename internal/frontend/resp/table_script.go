@@ -35,6 +35,6 @@ func scriptCommands() []commandSpec {
 
 const (
 	killsDiffer     = "stops all long-running ones, even those that have written, and discards their changes."
-	scriptsDiffer   = "see [Scripts](redis.md#scripts)."
-	functionsDiffer = "see [Functions](redis.md#functions)."
+	scriptsDiffer   = "see [Scripts](../redis.md#scripts)."
+	functionsDiffer = "see [Functions](../redis.md#functions)."
 )

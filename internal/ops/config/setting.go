@@ -26,8 +26,8 @@ type Setting struct {
 	placeholder     string // shown by --help in place of a default
 	help            string // {range} stands for the value's range
 	secret          bool   // the value is neither logged nor sent to other routers
-	// unlisted omits the flag from --help and docs/settings.md, because operators rarely need it. It works like
-	// any other, and --help-all shows it.
+	// unlisted omits the flag from --help and docs/reference/settings.md, because operators rarely need it. It works
+	// like any other, and --help-all shows it.
 	unlisted bool
 
 	// agree makes the routers of a group compare the setting, because clients would notice a difference after

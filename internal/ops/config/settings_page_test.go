@@ -12,14 +12,14 @@ import (
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
-var write = flag.Bool("write", false, "regenerate docs/settings.md and the variables in the Compose files")
+var write = flag.Bool("write", false, "regenerate docs/reference/settings.md and the variables in the Compose files")
 
 // generatedHead begins the generated part of the page. The text above it is edited in place.
 const generatedHead = `
 ## Common settings
 
 Defaults are in parentheses. The rest of this page is generated from ` + "`--help`" + `. Further settings, for tests and
-for [Redis' parameters](redis.md#config-and-info), are only in ` + "`--help-all`" + `.
+for [Redis' parameters](../redis.md#config-and-info), are only in ` + "`--help-all`" + `.
 `
 
 // commonFlags are the router's settings that most operators need, and tuningFlags those whose defaults suit
@@ -46,9 +46,9 @@ func checkGenerated(t *testing.T, name string, generate func(old string) string)
 	}
 }
 
-// TestPageOfSettings checks that docs/settings.md matches --help.
+// TestPageOfSettings checks that docs/reference/settings.md matches --help.
 func TestPageOfSettings(t *testing.T) {
-	checkGenerated(t, "docs/settings.md", func(old string) string {
+	checkGenerated(t, "docs/reference/settings.md", func(old string) string {
 		introduction, _, _ := strings.Cut(old, "\n## Common settings\n")
 		return introduction + formatSettings()
 	})

@@ -157,7 +157,7 @@ func TestUnlistedServerSettingsTakeEffect(t *testing.T) {
 
 // The help of a listed setting must not name an unlisted one either.
 func TestUnlistedSettingsAreOnlyInHelpAll(t *testing.T) {
-	page := string(require.ReadFile(t, "../../../docs/settings.md"))
+	page := string(require.ReadFile(t, "../../../docs/reference/settings.md"))
 	for name, p := range map[string]struct {
 		rows  []Setting
 		parse func(args []string, out io.Writer) (Command, error)

@@ -16,8 +16,8 @@
 //
 // # The files at a start
 //
-// files.md has the table of outcomes. A file that the record does not name counts as put in place during
-// the stop, and is imported or refused. Times decide only what contents can't:
+// docs/reference/volume.md has the table of outcomes. A file that the record does not name counts as put in place
+// during the stop, and is imported or refused. Times decide only what contents can't:
 //
 //   - The store's own last file was put back if its time has changed, and that of the record has not.
 //   - A job has written a dump just before a kill if the journal was written after that file. If a copy has changed

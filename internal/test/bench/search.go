@@ -46,7 +46,7 @@ func searchFlags(s *settings) *flag.FlagSet {
 	return f
 }
 
-// measureSearch prints the selected rows for each layout. method.md describes them.
+// measureSearch prints the selected rows for each layout. docs/reference/benchmarks.md describes them.
 func measureSearch(ctx context.Context, s *settings, _ []targets.Kind, dir string) error {
 	if !s.selectsRow(searchRows...) {
 		return fmt.Errorf("no row matches %q", s.rows)

@@ -36,8 +36,16 @@ func pages(root string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	references, err := filepath.Glob(filepath.Join(root, "docs", "reference", "*.md"))
+	if err != nil {
+		return nil, err
+	}
+	files = append(files, references...)
 	_, table, _ := strings.Cut(string(text), "\n## Documentation\n")
-	position := func(path string) int { return strings.Index(table, "(docs/"+filepath.Base(path)+")") }
+	position := func(path string) int {
+		link, _ := filepath.Rel(root, path) // path is below root
+		return strings.Index(table, "("+link+")")
+	}
 	for _, path := range files {
 		if position(path) < 0 {
 			return nil, fmt.Errorf("%s is missing from the README's table of pages", path)

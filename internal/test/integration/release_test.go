@@ -103,8 +103,7 @@ func TestNamesOfTheLastRelease(t *testing.T) {
 		checkNoneRemoved(t, regexp.MustCompile(`--[a-z][a-z-]*`), help(t, was), help(t, is))
 	}
 	guide := string(require.ReadFile(t, "../../../CONTRIBUTING.md")) // it has the variables of the tests
-	metrics := string(require.ReadFile(t, "../../ops/metrics.md"))
-	checkNoneRemoved(t, regexp.MustCompile(`\b(ds|DS)_\w+`), manual(t, release), manual(t, "../../..")+guide+metrics)
+	checkNoneRemoved(t, regexp.MustCompile(`\b(ds|DS)_\w+`), manual(t, release), manual(t, "../../..")+guide)
 }
 
 func checkNoneRemoved(t *testing.T, names *regexp.Regexp, was, is string) {
@@ -141,7 +140,9 @@ func manual(t *testing.T, root string) (text string) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
 	require.NoError(t, err)
-	for _, file := range files {
+	references, err := filepath.Glob(filepath.Join(root, "docs", "reference", "*.md"))
+	require.NoError(t, err)
+	for _, file := range append(files, references...) {
 		b, err := os.ReadFile(file)
 		require.NoError(t, err)
 		text += string(b)

@@ -75,7 +75,7 @@ func documentPaths(t *tree) (found []finding) {
 
 // runbookPage matches the pages on which every command must be run. Their other blocks are output (text) or
 // configuration (yaml).
-var runbookPage = regexp.MustCompile(`^(README|docs/(settings|security|monitoring|upgrading|troubleshooting|recovery))\.md$`)
+var runbookPage = regexp.MustCompile(`^(README|docs/(reference/settings|security|monitoring|upgrading|troubleshooting|recovery))\.md$`)
 
 // commandBlocks finds blocks of commands in the README and the handbook that no test runs.
 func commandBlocks(t *tree) (found []finding) {

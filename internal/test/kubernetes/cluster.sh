@@ -164,21 +164,33 @@ kill_node() {
 	kill -KILL "$(cat "kubelet-$1.pid")" "$(cat "containerd-$1.pid")" $containers
 }
 
-# create_volumes creates local volumes of 512 MiB in memory, each with the lost+found of a new ext4 disk.
-# None is used twice, so each node needs enough for its share of all tests.
-create_volumes() {
-	echo '{"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": "kubernetes.io/no-provisioner",
-		"volumeBindingMode": "WaitForFirstConsumer",
-		"metadata": {"name": "local", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}}'
-	for n in "${nodes[@]}"; do for v in $(seq 48); do
-		local disk=$dir/node-$n/disk-$v
-		mkdir "$disk" && mount -t tmpfs -o size=512m,mode=755 tmpfs "$disk" && mkdir -m 700 "$disk/lost+found"
-		cat <<END
-{"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "disk-$n-$v"}, "spec": {"storageClassName": "local",
-  "capacity": {"storage": "1Ti"}, "accessModes": ["ReadWriteOnce"], "local": {"path": "$disk"}, "nodeAffinity": {"required":
-  {"nodeSelectorTerms": [{"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": ["node-$n"]}]}]}}}}
+# print_volume CLASS NODE DIRECTORY prints a local volume, and gives it the lost+found of a new ext4 disk.
+print_volume() {
+	mkdir -m 700 "$3/lost+found"
+	cat <<END
+{"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "node-$2-${3##*/}"}, "spec": {"storageClassName": "$1",
+  "capacity": {"storage": "1Ti"}, "accessModes": ["ReadWriteOnce"], "local": {"path": "$3"}, "nodeAffinity": {"required":
+  {"nodeSelectorTerms": [{"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": ["node-$2"]}]}]}}}}
 END
-	done; done
+}
+
+# create_volumes creates local volumes: those of the default class have 512 MiB in memory, and those of the class
+# "disk" are on this machine's disk. None is used twice, so each node needs enough for its share of all tests.
+create_volumes() {
+	local class='"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": "kubernetes.io/no-provisioner",
+		"volumeBindingMode": "WaitForFirstConsumer"'
+	echo "{$class,"'"metadata": {"name": "local", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}}'
+	echo "{$class,"'"metadata": {"name": "disk"}}'
+	for n in "${nodes[@]}"; do
+		for path in "$dir/node-$n"/disk-{1..48}; do
+			mkdir "$path" && mount -t tmpfs -o size=512m,mode=755 tmpfs "$path"
+			print_volume local "$n" "$path"
+		done
+		for path in "$dir/node-$n"/directory-{1..4}; do
+			mkdir "$path"
+			print_volume disk "$n" "$path"
+		done
+	done
 }
 
 # fill_disks shrinks every volume to its contents. It retries, because the contents may be growing.

@@ -7,7 +7,7 @@
 // module br_netfilter and "make deps KUBERNETES=1", but no registry. Its first run builds Kubernetes 1.34,
 // which takes ten minutes of CPU time. ARGS='-run Manifest' selects tests.
 //
-// The cluster has its own network, and ends with the test. Its volumes are in memory, so fsyncs are free. A
+// The cluster has its own network, and ends with the test. Most volumes are in memory, so fsyncs are free. A
 // small program stands in for CoreDNS, and keeps every changed name stale for 30 s; it also enforces
 // network policies. There is no Prometheus Operator, so the monitoring objects are only rendered.
 //

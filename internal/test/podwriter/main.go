@@ -1,9 +1,11 @@
 // Command podwriter is the client that `make test-kubernetes` runs in the cluster. It writes numbered keys,
 // each until the store acknowledges it and never again, and reads an earlier key after each write. Its HTTP
-// port has two routes:
+// port has these routes:
 //
 //	/report           the progress of each connection, and its longest gap since the last report
 //	/check?NAME=N...  how many of the first N keys of connection NAME the store lacks
+//	/index?chunks=N   creates an index of N chunks with embeddings, and prints "ok" or an error
+//	/search?chunks=N  searches that index, and prints "ok", an error or a wrong reply
 package main
 
 import (
@@ -42,6 +44,7 @@ func main() {
 		log.Fatal(err)
 	}
 	options.DialTimeout, options.ReadTimeout, options.DialerRetries, options.MaxRetries = timeout, timeout, 1, -1
+	serveSearch(*options)
 	service := redis.NewClient(options)
 	writers := map[string]*writer{}
 	if *name != "" {

@@ -49,7 +49,10 @@ func TestScreenshot(t *testing.T) {
 	c.StartRouter()
 	var servers []*embed.ServerNode
 	for n := range 3 {
-		s := embed.Server(embed.ServerConfig{Router: c.Router().ServersAddr(), Number: n, Zone: fmt.Sprint("rack-", n+1), Data: c.Dir(n), MaxMemory: 256 << 20})
+		s := embed.Server(embed.ServerConfig{
+			Router: c.Router().ServersAddr(), Number: n, Data: c.Dir(n), MaxMemory: 256 << 20,
+			Zone: fmt.Sprint("rack-", n+1), Host: fmt.Sprint("host-", n+1),
+		})
 		require.NoError(t, s.Start())
 		defer s.TurnOff()
 		servers = append(servers, s)

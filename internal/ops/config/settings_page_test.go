@@ -80,7 +80,7 @@ func formatSettings() string {
 	}
 	return generatedHead + "\n### Router\n\n" + common +
 		"\n### Server\n\nThe server also has the router's `--log` and `--log-level`.\n\n" + strings.Join(server, "") +
-		"\n### One container\n\nIt has the router's settings, and these.\n\n" + strings.Join(container, "") +
+		"\n### One container\n\nOne container has the router's settings, and these.\n\n" + strings.Join(container, "") +
 		"\n## Deployment\n\nThese router settings are for particular setups, and for recovery. " +
 		"The router's `--help` has the details: in Compose, run `/router --help` in its container.\n\n" + deployment +
 		"\n## Tuning\n\nThe defaults of these router settings suit most stores.\n\n" + tuning

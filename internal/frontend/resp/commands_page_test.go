@@ -17,6 +17,7 @@ var write = flag.Bool("write", false, "regenerate docs/reference/commands.md")
 
 const commandsPageHeader = `# Commands
 
+This page lists the store's commands, and how each one differs from Redis.
 The store has %d of the %d commands and subcommands of Redis 7.4 and Valkey 8. [The others](#missing) fail with an
 error that gives the reason. ` + "`COMMAND DOCS`" + ` and [Redis' documentation](https://redis.io/docs/latest/commands/)
 describe the arguments. [Redis compatibility](../redis.md) says which version the replies follow.

@@ -54,8 +54,8 @@ func (p *Program) Start() error {
 		return err
 	}
 	defer inherited.Close()
-	// An indexer would not inherit descriptor 3, which is its link to the router.
-	p.cmd.ExtraFiles = []*os.File{nil, inherited}
+	// A router's children would not inherit descriptors 3 and 4, which are an indexer's link and the child's program.
+	p.cmd.ExtraFiles = []*os.File{nil, nil, inherited}
 	r, w, err := os.Pipe()
 	if err != nil {
 		return err

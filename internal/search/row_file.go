@@ -123,6 +123,7 @@ type rowWriter struct {
 	file    *os.File
 	hasRoom func(more int) bool
 	size    int64
+	pacer   writebackPacer
 }
 
 // writeSection writes the pieces that next returns, up to the last one.
@@ -140,6 +141,7 @@ func (w *rowWriter) writeSection(definition string, memory int64, next func() (p
 		if _, err := w.file.WriteAt(piece, w.size+sectionHeaderSize+h.Length); err != nil {
 			return err
 		}
+		w.pacer.noteWrite(w.file, len(piece))
 		h.Length += int64(len(piece))
 	}
 	err := binary.Write(io.NewOffsetWriter(w.file, w.size), binary.LittleEndian, h)

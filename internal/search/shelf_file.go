@@ -31,6 +31,7 @@ type shelfFile struct {
 	file    *os.File
 	mapped  []byte
 	hasRoom func(more int) bool // reports whether the disk can spare some more bytes
+	pacer   writebackPacer
 
 	mu struct {
 		sync.Mutex
@@ -112,6 +113,7 @@ func (s *shelfFile) put(b []byte) []byte {
 		s.freeSlot(at)
 		return nil
 	}
+	s.pacer.noteWrite(s.file, len(b))
 	return s.mapped[at : at+len(b) : at+len(b)]
 }
 

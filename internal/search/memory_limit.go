@@ -95,7 +95,8 @@ func (s *indexer) freeLocked(x *index) {
 }
 
 func (s *indexer) describeShortage() error {
-	return fmt.Errorf("ERR the index does not fit into --search-memory (%s): raise that setting, delete documents, or drop an index",
+	return fmt.Errorf("ERR the index does not fit into --search-memory (%s): raise that setting, delete documents, or drop an index. "+
+		"If the router's disk is nearly full, free space there first",
 		size.Format(s.budget.Limit))
 }
 

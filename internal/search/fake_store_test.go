@@ -97,6 +97,7 @@ type fakeStore struct {
 	refusalRate               float64          // of the cuts
 	readErrs                  map[string]error // by key
 	afterList                 func()
+	readDelay                 time.Duration // in addition to latency
 
 	cuts, reads, listings int
 }
@@ -212,6 +213,11 @@ func (f *fakeStore) readLocked(key string) *command.Document {
 }
 
 func (f *fakeStore) read(ctx context.Context, keys []string, use func(int, reading) error) error {
+	var delay time.Duration
+	f.locked(func() { delay = f.readDelay })
+	if delay > 0 {
+		_ = respclient.Sleep(ctx, delay)
+	}
 	for i, key := range keys {
 		var r reading
 		f.locked(func() {

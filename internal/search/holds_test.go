@@ -19,16 +19,16 @@ func TestOnlyASearchThatIsBehindAsksForAHold(t *testing.T) {
 		r.expectCount("a", 0)
 		require.Equal(t, r.held.Load(), nil)
 
-		store.locked(func() { store.latency = waitTick })
+		store.locked(func() { store.readDelay = 3 * waitTick })
 		store.set("a0", &record{fields: map[string]string{"t": "x"}, paged: true})
 		answered := make(chan struct{})
 		go func() {
 			defer close(answered)
 			r.expectCount("a", 1)
 		}()
-		for r.held.Load() == nil {
-			pass(time.Millisecond)
-		}
+		pass(waitTick / 2)
+		require.Equal(t, r.held.Load(), nil)
+		pass(waitTick)
 		require.Equal(t, fmt.Sprint(*r.held.Load()), "[a]")
 		<-answered
 		synctest.Wait()

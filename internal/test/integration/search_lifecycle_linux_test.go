@@ -223,9 +223,9 @@ func checkMemoryLimit(s *searchStore) {
 	if raceEnabled {
 		s.Skip("the race detector multiplies the indexer's memory")
 	}
-	// Each vector is indexed under many names, so that few writes fill the index.
+	// Each vector is indexed under many names, so that few writes fill the index. A dimension takes a byte of memory.
 	const dimensions, names = 4096, 16
-	const documents = 2 * searchMemory / (4 * dimensions * names)
+	const documents = 2 * searchMemory / (dimensions * names)
 	var fields []string
 	for n := range names {
 		fields = append(fields, fmt.Sprintf("v AS v%d VECTOR FLAT 6 TYPE FLOAT32 DIM %d DISTANCE_METRIC L2", n, dimensions))

@@ -37,9 +37,12 @@ func TestPasswordsOfOtherImagesAreAppliedOrRefused(t *testing.T) {
 
 func TestArgumentsOfRedisStackReachTheModule(t *testing.T) {
 	t.Setenv("REDISEARCH_ARGS", "DEFAULT_DIALECT 2")
+	t.Setenv("REDISBLOOM_ARGS", "ERROR_RATE 0.001")
 	directives, err := readDirectives(nil)
 	require.NoError(t, err)
-	require.Equal(t, redisconf.Translate(directives, func(string) bool { return true }).Flags["search-default-dialect"].Text, "2")
+	flags := redisconf.Translate(directives, func(string) bool { return true }).Flags
+	require.Equal(t, flags["search-default-dialect"].Text, "2")
+	require.Equal(t, flags["bf-error-rate"].Text, "0.001")
 }
 
 func TestVariableTurnsAppendOnlyOffWithoutBitnamisVolume(t *testing.T) {

@@ -184,8 +184,11 @@ func readDirectives(args []string) ([]redisconf.Directive, error) {
 	if slices.Contains([]string{"yes", "true", "1"}, strings.ToLower(imageVariable("TLS_ENABLED"))) {
 		errs = append(errs, errors.New(nameImageVariable("TLS_ENABLED")+": remove it, and configure TLS with --tls-port and its files"))
 	}
-	if words := strings.Fields(os.Getenv("REDISEARCH_ARGS")); len(words) > 0 { // of the image redis-stack
-		errs = append(errs, in.Add("REDISEARCH_ARGS", append([]string{"loadmodule", "redisearch.so"}, words...)...))
+	for _, module := range []string{"redisearch", "redisbloom"} { // the image redis-stack has a variable for each
+		variable := strings.ToUpper(module) + "_ARGS"
+		if words := strings.Fields(os.Getenv(variable)); len(words) > 0 {
+			errs = append(errs, in.Add(variable, append([]string{"loadmodule", module + ".so"}, words...)...))
+		}
 	}
 	for _, variable := range []string{"ARGS", "EXTRA_FLAGS"} {
 		words, ok := quoting.SplitString(imageVariable(variable))

@@ -25,6 +25,7 @@ func requireLittleUnwritten(t *testing.T, disk *fakeDisk, f *os.File) {
 	}
 }
 
+//test:syncs
 func TestShelfLeavesLittleUnwritten(t *testing.T) {
 	disk := newFakeDisk(t)
 	s := disk.openShelf(t)
@@ -35,6 +36,7 @@ func TestShelfLeavesLittleUnwritten(t *testing.T) {
 	requireLittleUnwritten(t, disk, s.file)
 }
 
+//test:syncs
 func TestSaveLeavesLittleUnwritten(t *testing.T) {
 	disk := newFakeDisk(t)
 	f := rowFile{path: disk.path(), hasRoom: func(int) bool { return true }}

@@ -60,6 +60,13 @@ func (s *jobHarness) tell(kind step.InputKind, p jobPop) {
 	s.Pass(200)
 }
 
+func (s *jobHarness) setCapacity(c wire.Capacity) {
+	for _, srv := range s.Servers {
+		srv.Disk.Capacity = c
+	}
+	s.Pass(2000)
+}
+
 func TestJobsReturnInOrder(t *testing.T) {
 	s := newJobHarness(t, nil)
 	var jobs []string
@@ -138,19 +145,13 @@ func TestPopsWaitForDeliveryBudget(t *testing.T) {
 // The return waits for space and exceeds the budget, but does not keep workers from freeing that space.
 func TestWorkersDrainFullStore(t *testing.T) {
 	s := newJobHarness(t, func(c *step.Config) { c.JournalBudget = 1 })
-	setCapacity := func(c wire.Capacity) {
-		for _, srv := range s.Servers {
-			srv.Disk.Capacity = c
-		}
-		s.Pass(2000)
-	}
 	s.want("3", "rpush q a b c")
 	s.Limit = step.Limit{Bytes: 1, Policy: wire.NoEviction}
 	s.Router.Step(step.Input{Kind: step.InJournalSpace})
-	setCapacity(wire.CapacityLow)
+	s.setCapacity(wire.CapacityLow)
 	s.tell(step.InClientClosed, s.pop("a", "lpop q"))
 	s.tell(step.InReceived, s.pop("b", "lpop q"))
-	setCapacity(wire.CapacityAvailable)
+	s.setCapacity(wire.CapacityAvailable)
 	s.want("[a c]", "lrange q 0 -1")
 }
 
@@ -254,6 +255,75 @@ func TestJobsReturnFromJournalInOrder(t *testing.T) {
 			s.want(queue, "lrange q 0 -1")
 			require.Equal(t, s.Router.Jobs(), step.JobCounts{Returned: 10})
 		})
+	}
+}
+
+// returnFaults make the returns of jobs fail, until the function that they return is called.
+var returnFaults = map[string]func(*jobHarness) (end func()){
+	"servers are down": func(s *jobHarness) func() {
+		for _, srv := range s.Servers {
+			srv.Kill()
+		}
+		s.Pass(5000)
+		return func() {
+			for _, srv := range s.Servers {
+				require.NoError(s.t, srv.Start())
+			}
+		}
+	},
+	"store is full": func(s *jobHarness) func() {
+		s.Limit = step.Limit{Bytes: 1, Policy: wire.NoEviction}
+		s.Router.Step(step.Input{Kind: step.InJournalSpace})
+		s.setCapacity(wire.CapacityLow)
+		return func() { s.setCapacity(wire.CapacityAvailable) }
+	},
+}
+
+// The outages differ by one retry, because a mistake that reverses the order is undone by the next one.
+func TestRetriedJobsReturnInOrder(t *testing.T) {
+	const retryMillis = 100
+	for name, beginFault := range returnFaults {
+		for _, c := range []struct {
+			name string
+			pops []string
+			// closes lists the pops whose workers disconnect together. A retry lies between two lists.
+			closes [][]int
+		}{
+			{"one end", []string{"lpop q", "lpop q", "lpop q"}, [][]int{{0, 1, 2}}},
+			{"both ends", []string{"rpop q", "lpop q 2", "rpop q 2", "lpop q"}, [][]int{{2, 0, 3, 1}}},
+			{"staggered", []string{"lpop q", "lpop q", "lpop q", "lpop q"}, [][]int{{1}, {3, 0}, {2}}},
+		} {
+			for retries := range int64(4) {
+				t.Run(fmt.Sprint(name, "/", c.name, "/", retries), func(t *testing.T) {
+					s := newJobHarness(t, func(c *step.Config) { c.HotBytes = 0 })
+					s.want("7", "rpush q a b c d e f g")
+					var pops []jobPop
+					for _, line := range c.pops {
+						pops = append(pops, s.sendPop(line))
+						s.Settle()
+					}
+					jobs := s.Router.Jobs().InDelivery
+					endFault := beginFault(s)
+					for _, group := range c.closes {
+						var closes []step.Input
+						for _, i := range group {
+							closes = append(closes, step.Input{Kind: step.InClientClosed, Conn: pops[i].conn})
+						}
+						s.Router.Step(closes...)
+						s.Pass(retryMillis)
+					}
+					s.Pass(retries * retryMillis)
+					require.Equal(t, s.Router.Jobs().Returned, 0)
+					endFault()
+					s.Pass(3000)
+					s.want("[a b c d e f g]", "lrange q 0 -1")
+					require.Equal(t, s.Router.Jobs(), step.JobCounts{Returned: jobs})
+					if s.JobRowReads <= len(pops) { // each attempt reads its row
+						t.Error("no return was retried")
+					}
+				})
+			}
+		}
 	}
 }
 

@@ -42,6 +42,9 @@ const (
 		"$.v AS v VECTOR HNSW 6 TYPE FLOAT32 DIM 3 DISTANCE_METRIC L2"
 )
 
+// vectorPaths replace the vector's path in jsonSchema. $.v has one match, and the others have one for each vector.
+var vectorPaths = []string{"$.chunks[*].v", "$.v", "$..v", "$.v[*]"}
+
 var (
 	modelTags   = []string{"red", "Red", "green", "a b", "x|y", "a-b}", "größe", "$p", "*"}
 	modelWords  = strings.Fields("run Runs running cat cats dog the and über Über x1 cot")
@@ -56,6 +59,7 @@ type model struct {
 	*rand.Rand
 	t         *testing.T
 	json      bool
+	chunked   bool // each vector of a JSON document is in an object of its own
 	keys      int
 	index     *Index
 	shelf     *fakeShelf
@@ -76,7 +80,9 @@ func TestIndexEqualsScan(t *testing.T) {
 			m.keys = []int{40, 150, 1200, 5, 40, 150}[seed/2%6] // the largest has terms with bitmaps
 			schema := hashSchema
 			if m.json {
-				schema = jsonSchema
+				path := vectorPaths[seed/2%len(vectorPaths)]
+				m.chunked = !strings.HasPrefix(path, "$.v")
+				schema = strings.Replace(jsonSchema, "$.v AS", path+" AS", 1)
 			}
 			m.shelf = newFakeShelf(t, uint64(seed))
 			m.index = New(must(ParseDefinition(split(schema))), testRowBytes, m.shelf)
@@ -106,6 +112,7 @@ func (m *model) change(writes int) {
 			m.index.Put(key, pick(m, []*command.Document{nil, {Head: headOf(kv.TypeString, 1)}}))
 		} else if old := m.documents[key]; old != nil && m.IntN(2) == 0 {
 			m.put(m.generateRewrite(old))
+			m.checkVectors(m.documents[key], old)
 		} else {
 			m.put(m.generateDocument(key))
 		}
@@ -180,27 +187,60 @@ func (m *model) generateDocument(key string) *modelDocument {
 }
 
 // generateRewrite returns a document with a new version and expiry, in which at most one indexed field has changed.
+// In JSON, the change often affects only one of the field's values.
 func (m *model) generateRewrite(old *modelDocument) *modelDocument {
 	d := m.generateDocument(old.key)
 	changed := m.IntN(12)
-	if changed != 0 {
-		d.tags = old.tags
-	}
-	if changed != 1 {
-		d.numbers = old.numbers
-	}
-	if changed != 2 {
-		d.points = old.points
-	}
-	if changed != 3 {
-		d.vectors = old.vectors
-	}
+	d.tags = rewriteValues(m, changed == 0, old.tags, d.tags)
+	d.numbers = rewriteValues(m, changed == 1, old.numbers, d.numbers)
+	d.points = rewriteValues(m, changed == 2, old.points, d.points)
 	for i := range d.texts {
-		if changed != 4+i {
-			d.texts[i] = old.texts[i]
+		d.texts[i] = rewriteValues(m, changed == 3+i, old.texts[i], d.texts[i])
+	}
+	d.vectors = rewriteValues(m, changed >= 9, old.vectors, d.vectors) // more often, because only they have digests
+	return d
+}
+
+// rewriteValues returns the values of a field after a rewrite: the old ones, the fresh ones, or the old ones with one
+// replacement, insertion, deletion or swap at any position.
+func rewriteValues[T any](m *model, changes bool, old, fresh []T) []T {
+	if !changes {
+		return old
+	}
+	if !m.json || len(old) == 0 || len(fresh) == 0 {
+		return fresh
+	}
+	values, i := slices.Clone(old), m.IntN(len(old))
+	switch m.IntN(6) {
+	case 0:
+		return fresh
+	case 1:
+		return slices.Insert(values, m.IntN(len(old)+1), fresh[0])
+	case 2:
+		return slices.Delete(values, i, i+1)
+	case 3:
+		values[0], values[i] = values[i], values[0]
+	default:
+		values[i] = fresh[0]
+	}
+	return values
+}
+
+// checkVectors searches a rewritten document for its present and former vectors. Random queries rarely meet a stale
+// one before the next write replaces it.
+func (m *model) checkVectors(d, old *modelDocument) {
+	if d.failed || m.hasExpired(d) || slices.EqualFunc(d.vectors, old.vectors, slices.Equal) {
+		return
+	}
+	for _, target := range slices.Concat(d.vectors, old.vectors) {
+		got, err := search(m.index, m.now,
+			"@v:[VECTOR_RANGE 0.5 $p]", "INKEYS", "1", d.key, "DIALECT", "2", "PARAMS", "2", "p", blobOf(target))
+		require.NoError(m.t, err)
+		if (got.Total == 1) != (d.distanceTo(target) == 0) {
+			m.t.Fatalf("%s was rewritten from %v to %v, and has %d hits for %v",
+				d.key, old.vectors, d.vectors, got.Total, target)
 		}
 	}
-	return d
 }
 
 func (m *model) join(one func() string, separator string) string {
@@ -260,6 +300,12 @@ func (m *model) encode(d *modelDocument) (encoded *command.Document) {
 	}
 	if d.failed {
 		fields["v"] = []any{[]float32{1}}
+	}
+	if m.chunked {
+		for _, v := range fields["v"] {
+			fields["chunks"] = append(fields["chunks"], map[string]any{"other": m.IntN(1000), "v": v})
+		}
+		delete(fields, "v")
 	}
 	if m.json {
 		encoded = jsonOf(d.seq, string(must(json.Marshal(fields))))

@@ -48,16 +48,100 @@ func takeAnHour(ctx context.Context) error {
 	}
 }
 
+// dumpStarts has each way to start a dump while clients can write.
+var dumpStarts = map[string]struct {
+	run       func(*model) error
+	isLinked  bool // the volume's dump is mounted or a link
+	elsewhere bool // another file is written
+}{
+	"save rule":                    {run: (*model).followSaveRule},
+	"SAVE":                         {run: (*model).saveLikeKeeper},
+	"SAVE through a link":          {run: (*model).saveLikeKeeper, isLinked: true},
+	"SHUTDOWN SAVE":                {run: (*model).saveFinallyLikeKeeper},
+	"SHUTDOWN SAVE through a link": {run: (*model).saveFinallyLikeKeeper, isLinked: true},
+	"SAVE to the backup directory": {elsewhere: true, run: func(m *model) error {
+		m.keeper.env.sharesDump, m.settings.BackupDir = false, dataDir+"/backups"
+		return m.saveLikeKeeper()
+	}},
+	"BGREWRITEAOF": {elsewhere: true, run: func(m *model) error {
+		m.keeper.RequestRewrite()
+		m.tick()
+		return nil
+	}},
+}
+
+func (m *model) followSaveRule() error {
+	m.settings.SaveRules = everySecond
+	m.tick()
+	return nil
+}
+
+// writeLikeKeeper writes a client's dump with the Keeper's function, so that duringNextDump applies to it.
+func (m *model) writeLikeKeeper(dir string) (int64, error) {
+	return m.keeper.env.writeDump(context.Background(), dir+"/dump.rdb", false)
+}
+
+func (m *model) saveLikeKeeper() error {
+	return m.keeper.RunSave(context.Background(), m.writeLikeKeeper)
+}
+
+func (m *model) saveFinallyLikeKeeper() error {
+	return m.keeper.RunFinalSave(context.Background(), m.writeLikeKeeper)
+}
+
 func TestWriteDuringADumpStaysUnsaved(t *testing.T) {
-	runQuietStore(t, func(t *testing.T, m *model) {
-		m.settings.SaveRules = everySecond
-		m.duringNextDump(func(context.Context) error { m.write(); return nil })
-		m.tick()
-		require.Equal(t, m.keeper.DescribeDump().Unsaved, 1)
-		m.tick()
-		require.Equal(t, m.keeper.DescribeDump().Unsaved, 0)
-		require.Equal(t, decodeDump(m.disk.read(dumpPath)), m.value)
-	})
+	sequels := map[string]func(*model){"a save rule": (*model).tick, "a stop": (*model).stop}
+	for name, start := range dumpStarts {
+		for sequelName, sequel := range sequels {
+			t.Run(name+", then "+sequelName, func(t *testing.T) {
+				runQuietStore(t, func(t *testing.T, m *model) {
+					require.NoError(t, m.saveQuietly())
+					m.write()
+					m.keeper.externalDump = start.isLinked
+					m.duringNextDump(func(context.Context) error { m.write(); return nil })
+					require.NoError(t, start.run(m))
+					unsaved := 1
+					if start.elsewhere {
+						unsaved = 2
+					}
+					require.Equal(t, decodeDump(m.disk.read(dumpPath)), m.value-unsaved)
+					require.Equal(t, m.keeper.DescribeDump().Unsaved, int64(unsaved))
+
+					m.settings.SaveRules = everySecond
+					sequel(m)
+					catchesUp := !start.isLinked // save rules and a stop leave a link alone
+					require.Equal(t, decodeDump(m.disk.read(dumpPath)) == m.value, catchesUp)
+					require.Equal(t, m.keeper.isDumpComplete(), catchesUp)
+				})
+			})
+		}
+	}
+}
+
+// Such a dump is the last one with the keys, so it must outlive its successor.
+func TestDumpThatOverlapsALossIsKept(t *testing.T) {
+	losses := map[string]func(*model){
+		"flush": func(m *model) { m.changes.Flushes++ },
+		"loss":  func(m *model) { m.lossTime++ },
+	}
+	for name, start := range dumpStarts {
+		if start.elsewhere {
+			continue
+		}
+		for lossName, lose := range losses {
+			t.Run(lossName+" during "+name, func(t *testing.T) {
+				runQuietStore(t, func(t *testing.T, m *model) {
+					m.keeper.externalDump = start.isLinked
+					m.duringNextDump(func(context.Context) error { lose(m); m.write(); return nil })
+					require.NoError(t, start.run(m))
+					earlier := m.disk.read(dumpPath)
+					require.NoError(t, m.saveQuietly())
+					require.Equal(t, decodeDump(m.disk.read(dumpPath)), m.value)
+					require.Equal(t, slices.Contains(slices.Collect(maps.Values(m.disk.readFiles())), earlier), true)
+				})
+			})
+		}
+	}
 }
 
 func TestFailedDumpIsReportedUntilOneSucceeds(t *testing.T) {

@@ -84,6 +84,7 @@ func (m *model) save() {
 	}
 	contents := m.disk.cloneSynced().read(dumpPath)
 	m.expect(decodeDump(contents) == value, "SAVE has succeeded, but the dump lacks %d", value)
+	m.expect(value == m.value || !m.keeper.isDumpComplete(), "the write of %d during SAVE counts as saved", m.value)
 	m.checkPrecious(m.disk.cloneSynced())
 	m.backups = append(m.backups, backup{value, map[string]string{dumpPath: contents}})
 }

@@ -15,7 +15,7 @@ import (
 //  1. The row is deleted only after the return has settled, and errors are retried. A crash in between repeats
 //     the job, where the other order would lose it.
 //  2. The return compares the pop's version with the latest flush when it runs. Otherwise a flushed job appears.
-//  3. The latest pop returns first, which restores the queue's order.
+//  3. The latest pop returns first, which restores the queue's order. A return that fails may be overtaken.
 //  4. The returns of a batch start together, once the journal has answered all reads of their rows. Otherwise they
 //     start in the order of the answers, or an outage fails only the first of them.
 

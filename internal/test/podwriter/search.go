@@ -19,12 +19,15 @@ const (
 	probedChunks = 10
 )
 
-// serveSearch adds the routes /index and /search. It uses a connection of its own, without a read timeout.
+// serveSearch adds the routes /index and /search. They have no read timeout, so each request dials again: a pooled
+// connection to a dead node would wait for minutes.
 func serveSearch(options redis.Options) {
 	options.Protocol, options.ReadTimeout = 2, -1
-	client := redis.NewClient(&options)
 	for route, run := range map[string]func(context.Context, *redis.Client, int) error{"/index": indexChunks, "/search": searchChunks} {
 		http.HandleFunc(route, func(w http.ResponseWriter, r *http.Request) {
+			own := options
+			client := redis.NewClient(&own)
+			defer client.Close()
 			count, err := strconv.Atoi(r.FormValue("chunks"))
 			if err == nil {
 				err = run(r.Context(), client, count)

@@ -74,7 +74,8 @@ func sampleSets(release string) []*sampledata.Set {
 	case "0.5.0", "0.6.0": // the samples of package integration have the data of level 3 as 0.6.0 writes it
 		return documents
 	}
-	return append(documents, sampledata.LevelSites("replicated"), sampledata.LevelSites("hinted"))
+	return append(documents, sampledata.LevelSites("replicated"), sampledata.LevelSites("hinted"),
+		sampledata.Edits("replicated"), sampledata.Edits("hinted"), sampledata.Edits("logged"))
 }
 
 // checkSets reads the sets with each server stopped in turn, so that each replica serves.
@@ -112,7 +113,8 @@ func largeValue(n int) []byte { return bytes.Repeat([]byte{byte(n)}, 40<<10) }
 
 // writeSample writes enough for the servers to roll over segments and write a checkpoint. It resizes the
 // store, which upgrades the volumes to their newest format, and ends with writes pending for a stopped
-// server.
+// server. A resize and a compaction write values whole, so the edits come late. Some reach a checkpoint, and the last
+// are only in the log.
 func writeSample(t *testing.T, file string) {
 	c := start(t)
 	set(t, c, 1, c.Key(1, 0, 0), "flushed")
@@ -135,7 +137,11 @@ func writeSample(t *testing.T, file string) {
 	}
 	setDuplication(c, "2")
 	setDuplication(c, "1")
+	sampledata.Editable("replicated").Write(t, db)
+	sampledata.Edits("replicated").Write(t, db)
+	sampledata.Editable("hinted").Write(t, db)
 	c.StopServer(1)
+	sampledata.Edits("hinted").Write(t, db)
 	remove(t, c, 0, c.Key(0, 2, 50))
 	for _, p := range pairs[half:] {
 		set(t, c, 0, p.Key, string(p.Value))
@@ -143,6 +149,8 @@ func writeSample(t *testing.T, file string) {
 	sampledata.AllTypes("hinted").Write(t, db)
 	sampledata.Documents("hinted").Write(t, db)
 	sampledata.LevelSites("hinted").Write(t, db)
+	sampledata.Editable("logged").Write(t, db)
+	sampledata.Edits("logged").Write(t, db)
 	c.StopAll()
 	pack(t, filepath.Dir(c.Dir(0)), file)
 }

@@ -1,11 +1,14 @@
 package integration
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/distributedstorage/ds/internal/test/difftest"
 	"github.com/distributedstorage/ds/internal/test/load"
@@ -18,7 +21,8 @@ import (
 // a Redis, which are still there, and has changed their keys since. The archive has a base, later changes,
 // and a flush of database 1. Since 0.5.0, both have JSON documents and paged strings, and the volume has a
 // popped job that is not confirmed. Since 0.6.0, both have the data of kv.LevelSites, and the volume has its
-// settings. Never regenerate the sample of a published release: if this test fails, existing data cannot be opened.
+// settings. Since 0.7.0, the volume has deltas, and the archive has renewals of values whose first expiry has passed.
+// Never regenerate the sample of a published release: if this test fails, existing data cannot be opened.
 func TestSampleOfOneContainer(t *testing.T) {
 	t.Parallel()
 	if *sampleRelease != "" {
@@ -88,6 +92,9 @@ func checkContainerKeys(t *testing.T, release, address string) {
 	if hasLevelSites(release) {
 		checkSampleLevelSites(t, address, "base", "change")
 	}
+	if hasLevelEdits(release) {
+		checkSampleEdits(t, address, "change")
+	}
 }
 
 func checkReturnedJob(t *testing.T, address string) {
@@ -125,6 +132,9 @@ func writeContainerSample(t *testing.T, file string) {
 		defer indexed.Close()
 		sampledata.Indexes().Write(t, indexed)
 	}
+	if knowsLevelEdits(t) {
+		writeRenewals(t, db, "change", c.archive, c.awaitArchived)
+	}
 	sendCommands(t, c.address, "CONFIG SET redeliver queue redeliver-window 3600000",
 		"SELECT 3", "RPUSH queue popped waiting")
 	worker := load.PatientClient(c.address, 3)
@@ -133,6 +143,20 @@ func writeContainerSample(t *testing.T, file string) {
 	c.awaitArchived("after-the-flush")
 	c.Kill()
 	packSample(t, file, dir)
+}
+
+// writeRenewals writes sampledata.Edits so that the archive gets renewals, and waits until the first expiry has passed.
+func writeRenewals(t *testing.T, db *redis.Client, prefix, archive string, awaitArchived func(key string)) {
+	sampledata.Editable(prefix).Write(t, db)
+	awaitArchived(prefix + "-values")
+	sampledata.Edits(prefix).Write(t, db)
+	load.Sleep(t.Context(), sampledata.FirstLifetime)
+	awaitArchived(prefix + "-renewals")
+
+	segments, _ := filepath.Glob(filepath.Join(archive, "segments", "*", "*", "*.seg"))
+	if !bytes.HasPrefix(require.ReadFile(t, segments[len(segments)-1]), []byte("DSAR\x02\x00")) {
+		t.Fatal("the newest segment does not have the format of renewals")
+	}
 }
 
 // writeRedisFiles leaves a dump and newer append-only files in a new directory.

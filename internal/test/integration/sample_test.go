@@ -29,8 +29,8 @@ const sampleKeys = 200
 
 // The samples in testdata/volumes are the volumes of three routers and four servers, as a release left
 // them: resized, with writes pending for one server, a changed setting and users. Since 0.3.0 they hold every
-// type of their release, and since 0.6.0 all else that needs kv.LevelSites. Never regenerate the sample of a
-// published release: if this test fails, existing stores cannot be opened.
+// type of their release, since 0.6.0 all else that needs kv.LevelSites, and since 0.7.0 deltas in the servers' logs.
+// Never regenerate the sample of a published release: if this test fails, existing stores cannot be opened.
 func TestSampleOfThreeRouters(t *testing.T) {
 	t.Parallel()
 	if *sampleRelease != "" {
@@ -64,6 +64,9 @@ func TestSampleOfThreeRouters(t *testing.T) {
 				checkSampleLevelSites(t, s.Clients(), "replicated", "hinted")
 				sampledata.LevelSitesSettings().Check(t, s.client)
 				checkSampleIndexes(t, s.client)
+			}
+			if hasLevelEdits(release) {
+				checkSampleEdits(t, s.Clients(), "replicated", "hinted")
 			}
 			if release == "0.3.0" {
 				s.checkOversizedData()
@@ -135,6 +138,17 @@ func checkSampleLevelSites(t *testing.T, address string, prefixes ...string) {
 	}
 }
 
+// hasLevelEdits reports whether the samples of a release have the data of kv.LevelEdits.
+func hasLevelEdits(release string) bool { return hasLevelSites(release) && release != "0.6.0" }
+
+func checkSampleEdits(t *testing.T, address string, prefixes ...string) {
+	t.Helper()
+	db := sampleDatabase(t, address)
+	for _, prefix := range prefixes {
+		sampledata.Edits(prefix).Check(t, db)
+	}
+}
+
 // countIndexedKeys returns the number of documents that the samples of a release have in database 0.
 func countIndexedKeys(release string) int {
 	if !hasLevelSites(release) {
@@ -198,7 +212,15 @@ func writeGroupSample(t *testing.T, file string) {
 		if i == sampleKeys/2 {
 			do("DS", "RESIZE", 4)
 			require.NoError(t, testbed.WaitRebalanced(s.ctx, s.client, 0, 2*waitTimeout))
+			if knowsLevelEdits(t) { // after the resize, which copies whole values
+				sampledata.Editable("replicated").Write(t, db)
+				sampledata.Edits("replicated").Write(t, db)
+				sampledata.Editable("hinted").Write(t, db)
+			}
 			require.NoError(t, s.Servers[1].Stop())
+			if knowsLevelEdits(t) {
+				sampledata.Edits("hinted").Write(t, db)
+			}
 			do("CONFIG", "SET", "timeout", 86400)
 			do("ACL", "SETUSER", "app", "on", ">word", "~app:*", "+@read")
 			do("DEL", "key-0")

@@ -33,6 +33,9 @@ func endsAtLevelDocuments(t *testing.T) bool { return findLastLevel(t) == kv.Lev
 // knowsLevelSites reports whether the last release is 0.6.0 or later.
 func knowsLevelSites(t *testing.T) bool { return findLastLevel(t) >= kv.LevelSites }
 
+// knowsLevelEdits reports whether the last release is 0.7.0 or later.
+func knowsLevelEdits(t *testing.T) bool { return findLastLevel(t) >= kv.LevelEdits }
+
 // releaseAtLevelDocuments returns the binaries of the last release. It skips the test unless that release's
 // newest level is kv.LevelDocuments.
 func releaseAtLevelDocuments(t *testing.T) testbed.Binaries {

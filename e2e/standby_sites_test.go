@@ -27,6 +27,7 @@ const (
 	sitePassword   = "secret" // as in the manual
 	containerImage = "ds:local"
 	siteRouters    = 3
+	dsctlPage      = "../docs/reference/dsctl.md"
 )
 
 // site is one of the drill's stores, and the shell of its operator.
@@ -81,9 +82,9 @@ func findOwnAddress(t *testing.T, subnet string) string {
 
 // readDsctlCommand returns what the manual says to type for dsctl in an installation.
 func readDsctlCommand(t *testing.T, installation string) string {
-	page, err := os.ReadFile(standbyPage)
+	page, err := os.ReadFile(dsctlPage)
 	require.NoError(t, err)
-	row := regexp.MustCompile(`(?m)^\| \[?` + installation + ".* \\| `(.*)` \\|$").FindSubmatch(page)
+	row := regexp.MustCompile(`(?m)^\| \[?` + installation + "[^|]*\\| `([^`]*)`").FindSubmatch(page)
 	if row == nil {
 		t.Fatalf("the manual does not say how to run dsctl in %s", installation)
 	}

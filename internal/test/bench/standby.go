@@ -305,7 +305,7 @@ func compareSites(ctx context.Context, from, to *targets.Target) error {
 
 // measureForcedPromotion makes the former primary the standby, and kills the primary under load.
 func (r *standbyRig) measureForcedPromotion(ctx context.Context) error {
-	if err := r.loadStandby(ctx, "failback, with the new base"); err != nil {
+	if err := r.loadStandby(ctx, "failback"); err != nil {
 		return err
 	}
 	var killedAt time.Time

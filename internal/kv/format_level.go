@@ -5,7 +5,7 @@ type FormatLevel uint8
 
 // The format levels. Each includes those before it, and has a row in traitsByLevel.
 //
-// A release freezes its levels: 0.6.0 runs every store of level 3, so that level gains no type, record or
+// A release freezes its levels: 0.7.0 runs every store of level 4, so that level gains no type, record or
 // journal row. What is new belongs to a new level. Until a release freezes that, no build may misread
 // the data of a later one. So a change raises its disk format (internal/sys/diskformat) or the link protocol,
 // unless earlier builds refuse what it adds, as a new type or kind of row, or leave it intact.

@@ -20,6 +20,7 @@ func TestReleasedLevelsAreFrozen(t *testing.T) {
 		{"0.3.0", 8, 3, 4, 0b00_1111_1110},
 		{"0.5.0", 10, 4, 5, 0b11_0000_0000},
 		{"0.6.0", 12, 5, 6, 0b100_0000_0000},
+		{"0.7.0", 13, 6, 7, 0},
 	} {
 		traits := FormatLevel(level).Traits()
 		got := frozen{traits.Release, traits.Protocol, traits.ServerFormat, traits.RouterFormat, 0}

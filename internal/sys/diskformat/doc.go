@@ -1,8 +1,8 @@
 // Package diskformat reads and writes a volume's format marker, the file that records which releases can
 // read the volume.
 //
-// The formats of a release are frozen: up to server format 5 and router format 6, which are format level 3
-// of release 0.6.0. What is new belongs to a new level: see kv.FormatLevel.
+// The formats of a release are frozen: up to server format 6 and router format 7, which are format level 4
+// of release 0.7.0. What is new belongs to a new level: see kv.FormatLevel.
 //
 // A new format needs an entry in [Server] or [Router], and a sample volume, which is never regenerated:
 //

@@ -124,7 +124,8 @@ func (h *hash) put(pairs [][]byte, expiry int64) (added int64) {
 	c := h.c
 	first, wasOrdered := nextPosition(c)
 	next, ordered := first, (wasOrdered || c.Len(0) == 0) && len(pairs) <= 2*maxListpackFields
-	encoded := make([]byte, 0, 80)
+	const maxScratchBytes = 32 << 10
+	scratch := make([]byte, 0, 80)
 	for i := range inTreeOrder(pairs, 2, h.e) {
 		ordered = ordered && max(len(pairs[i]), len(pairs[i+1])) <= maxListpackValue
 		key := hashedKey(pairs[i])
@@ -142,8 +143,11 @@ func (h *hash) put(pairs [][]byte, expiry int64) (added int64) {
 				h.notePurge(1)
 			}
 		}
-		encoded = f.append(encoded[:0])
-		if it := (tree.Item{Key: key, Value: encoded}); stored {
+		it := tree.Item{Key: key, Value: f.append(scratch)}
+		if len(it.Value) <= maxScratchBytes { // a longer one must not outlive its copy in the tree's log
+			scratch = it.Value[:0]
+		}
+		if stored {
 			c.Replace(0, rank, it)
 		} else {
 			c.Insert(0, rank, it)

@@ -10,15 +10,9 @@ import (
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/kv"
+	"github.com/distributedstorage/ds/internal/test/allocs"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
-
-func measureLiveHeap() int64 {
-	var stats runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&stats)
-	return int64(stats.HeapAlloc)
-}
 
 // The store in the same container needs the memory while a restore sends a member.
 func TestDumpIsSortedWithOneCopyOfALongMember(t *testing.T) {
@@ -42,7 +36,7 @@ func TestDumpIsSortedWithOneCopyOfALongMember(t *testing.T) {
 	b := NewBuffer(kv.TypeSet)
 	defer b.Close()
 	b.LimitMemory(1 << 20)
-	before, visited := measureLiveHeap(), 0
+	before, visited := allocs.Live(), 0
 	for range 3 {
 		r, err := from.Next()
 		require.NoError(t, err)
@@ -50,7 +44,7 @@ func TestDumpIsSortedWithOneCopyOfALongMember(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, sorted(func(*dump.Member) error {
 			visited++
-			if held := measureLiveHeap() - before; held > memberBytes*3/2 {
+			if held := allocs.Live() - before; held > memberBytes*3/2 {
 				return fmt.Errorf("a %s holds %d bytes", r.Type, held)
 			}
 			return nil

@@ -355,6 +355,7 @@ func (c *Collection) flush() {
 		last.covers, last.Replaced = nil, nil
 	}
 	c.r.hold(p)
+	clear(c.r.held) // a page may be as long as a value, and the servers are about to copy the new ones
 	c.r.Host.WriteCheckpoint(p)
 	c.value = p.swap(c.value)
 	c.r.Cache.resizeCollection(c)

@@ -40,6 +40,20 @@ func (p Plan) findBase(c testbed.StandaloneConfig) (base testbed.StandaloneConfi
 	return testbed.StandaloneConfig{MiB: c.MiB, Dsctl: p.Base, TLS: c.TLS}, p.Base != "" && !p.isBase(c) && !c.Redis
 }
 
+// groupBySize returns the runs of containers that have the same memory limit.
+func (p Plan) groupBySize() (groups [][]testbed.StandaloneConfig) {
+	for i, c := range p.Containers {
+		if i == 0 || c.MiB != p.Containers[i-1].MiB {
+			groups = append(groups, nil)
+		}
+		groups[len(groups)-1] = append(groups[len(groups)-1], c)
+	}
+	return groups
+}
+
+// parallelContainers keep two cores busy, although each of them often waits for its disk.
+const parallelContainers = 3
+
 // cell is a place in the tables.
 type cell struct {
 	container  testbed.StandaloneConfig
@@ -61,17 +75,19 @@ type runner struct {
 // hangs, or if refused work has changed a key.
 func (p Plan) Run(ctx context.Context, progress, tables io.Writer) error {
 	r := &runner{Plan: p, progress: progress, cells: map[cell]string{}, reached: map[cell]int{}}
-	// The rows with an archive take as long as all others, and wait more, so they run beside them.
 	lanes, ctx := errgroup.WithContext(ctx)
-	for _, measure := range []func(context.Context, testbed.StandaloneConfig) error{r.measureStates, r.measureWithArchive} {
-		lanes.Go(func() error {
-			for _, config := range p.Containers {
-				if err := measure(ctx, config); err != nil {
-					return err
+	lanes.SetLimit(parallelContainers)
+	for _, ofOneSize := range p.groupBySize() {
+		for _, measure := range []func(context.Context, testbed.StandaloneConfig) error{r.measureStates, r.measureWithArchive} {
+			lanes.Go(func() error {
+				for _, config := range ofOneSize {
+					if err := measure(ctx, config); err != nil {
+						return err
+					}
 				}
-			}
-			return nil
-		})
+				return nil
+			})
+		}
 	}
 	err := lanes.Wait()
 	for _, state := range p.States {

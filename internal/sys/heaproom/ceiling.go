@@ -18,6 +18,8 @@ const (
 	// Memory that stays above the ceiling is collected again once it has grown by 1/growthShare of what it left free,
 	// and by at least minGrowth.
 	growthShare, minGrowth = 4, 1 << 20
+	// The copies of a value of the default --max-value take 1/burstShare of the limit.
+	burstShare = 32 / burstCopies
 	// checkInterval is too short for a process to allocate its margin.
 	checkInterval = 2 * time.Millisecond
 	// recountInterval is the least time between the collections that HasRoom causes.
@@ -39,7 +41,7 @@ type ceiling struct {
 	nextCheck        atomic.Int64 // a time.Duration since origin
 	neighbors        atomic.Int64 // bytes
 	sockets          atomic.Int64 // their number
-	isExhausted      atomic.Bool  // see IsExhausted
+	isTight          atomic.Bool  // see IsTight
 
 	mu struct {
 		sync.Mutex
@@ -83,10 +85,11 @@ func Enforce() {
 	}
 }
 
-// IsExhausted reports whether the container has stayed above the ceiling since Enforce last freed the garbage.
-func IsExhausted() bool {
+// IsTight reports whether the copies of a long value would not fit below the ceiling, as of the latest Enforce. They
+// arrive too fast for anything to give way then.
+func IsTight() bool {
 	c := processCeiling.Load()
-	return c != nil && c.isExhausted.Load()
+	return c != nil && c.isTight.Load()
 }
 
 // SetSockets records how many connections this process has open.
@@ -121,8 +124,11 @@ func HasRoom() bool {
 	return c.fitsLiveHeap()
 }
 
-func (c *ceiling) fitsLiveHeap() bool {
-	return CountNeededBytes(MeasureLiveHeap(), c.limit)+c.countOutsideBytes() <= c.countUsableBytes()
+func (c *ceiling) fitsLiveHeap() bool { return c.fits(MeasureLiveHeap()) }
+
+// fits reports whether a live heap of that many bytes stays below the ceiling.
+func (c *ceiling) fits(live int64) bool {
+	return CountNeededBytes(live, c.limit)+c.countOutsideBytes() <= c.countUsableBytes()
 }
 
 func (c *ceiling) countSocketBytes() int64 { return c.sockets.Load() * socketBytes }
@@ -155,6 +161,7 @@ func (c *ceiling) enforce() {
 	defer c.mu.Unlock()
 	c.refreshNeighborsLocked()
 	c.collectIfNeededLocked()
+	c.isTight.Store(!c.fits(MeasureLiveHeap() + c.limit/burstShare))
 	c.nextCheck.Store(int64(time.Since(c.origin) + checkInterval))
 }
 
@@ -167,5 +174,4 @@ func (c *ceiling) collectIfNeededLocked() {
 		c.collect()
 		c.mu.live = c.measure() + outside
 	}
-	c.isExhausted.Store(c.mu.live > c.countUsableBytes())
 }

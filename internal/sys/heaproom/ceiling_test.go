@@ -30,7 +30,18 @@ func TestCeilingCollectsOnlyGrowth(t *testing.T) {
 		if used != step.want {
 			t.Errorf("step %d leaves %d MiB, want %d", i, used, step.want)
 		}
-		require.Equal(t, c.isExhausted.Load(), used > 112)
+	}
+}
+
+// The archiver's backlog must give way before a long value arrives, not once the container is above the ceiling.
+func TestContainerIsTightBeforeItReachesTheCeiling(t *testing.T) {
+	c := &ceiling{limit: 128 << 20, measure: func() int64 { return 0 }}
+	runtime.GC()
+	free := c.countUsableBytes() - CountNeededBytes(MeasureLiveHeap(), c.limit)
+	for _, left := range []int64{32 << 20, 8 << 20, 24 << 20} {
+		c.neighbors.Store(free - left)
+		c.enforce()
+		require.Equal(t, c.isTight.Load(), left < 16<<20)
 	}
 }
 

@@ -13,7 +13,7 @@ type Cache struct {
 	NewID func() ID
 	// NewRecordID does the same for a new page of a tree, or with 0 for a new tree. It may skip some IDs.
 	NewRecordID func(tree ID) ID
-	// Heap learns of a long item before the log, a leaf and a server each copy it.
+	// Heap learns of a long item before the log and a leaf each copy it.
 	Heap kv.Heap
 
 	entries   map[ID]*entry // by page or tree

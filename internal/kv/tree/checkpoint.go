@@ -338,7 +338,6 @@ func (c *Collection) awaitCheckpoint() {
 func (c *Collection) flush() {
 	last := c.point
 	c.awaitCheckpoint()
-	largeBytes := c.largeBytes
 	p := c.checkpoint()
 	p.Grows = c.added || c.r.deferred[c.tree]
 	delete(c.r.deferred, c.tree)
@@ -357,7 +356,6 @@ func (c *Collection) flush() {
 	}
 	c.r.hold(p)
 	clear(c.r.held) // a page may be as long as a value, and the servers are about to copy the new ones
-	c.r.Cache.Heap.MakeRoom(largeBytes)
 	c.r.Host.WriteCheckpoint(p)
 	c.value = p.swap(c.value)
 	c.r.Cache.resizeCollection(c)

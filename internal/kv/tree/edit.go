@@ -74,6 +74,7 @@ func (c *Collection) leafToKeep(r ref, s splice) *node {
 
 // addLeaf puts the item of s into a new leaf beside kept, the child of item i. It returns the new index.
 func (c *Collection) addLeaf(n *node, i int, kept *node, s splice) (at int) {
+	c.r.Cache.Heap.MakeRoom(len(s.item.Key) + len(s.item.Value)) // reading kept may have left garbage
 	leaf, old := newLeaf(s.result(Item{}), kept, c.r.Cache.PageBytes), n.ref(i)
 	added := leaf.refAs(c.addNode(leaf))
 	kept.sealed = true

@@ -27,6 +27,9 @@ const (
 //
 // Memory use grows with the bytes received, not with the length that a chunk announces.
 type Splitter struct {
+	// Heap learns of the buffers of chunked frames.
+	Heap kv.Heap
+
 	seq, chunks uint32 // sequence numbers of the last frame and the last chunk
 	partial     [MaxStreams]assembly
 }
@@ -89,7 +92,7 @@ func (s *Splitter) addChunk(frame []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.add(f.Value)
+	a.add(f.Value, s.Heap)
 	if len(a.frame)-HeaderSize < int(p.Total) {
 		return nil, nil
 	}
@@ -129,9 +132,11 @@ func (p ChunkHeader) withOffset(offset uint32) ChunkHeader {
 	return p
 }
 
-func (a *assembly) add(b []byte) {
+func (a *assembly) add(b []byte, heap kv.Heap) {
 	if need := len(a.frame) + len(b); need > cap(a.frame) {
-		bigger := make([]byte, len(a.frame), ChooseCapacity(need, HeaderSize+int(a.piece.Total), assemblyGrowth))
+		capacity := ChooseCapacity(need, HeaderSize+int(a.piece.Total), assemblyGrowth)
+		heap.MakeRoom(capacity)
+		bigger := make([]byte, len(a.frame), capacity)
 		copy(bigger, a.frame)
 		a.frame = bigger
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/sys/heaproom"
 )
 
 const (
@@ -60,7 +61,7 @@ var errInterrupted = errors.New("reading was interrupted")
 // NewReader returns a Reader that starts at conn's first frame. Until Admit is called, a frame longer than
 // handshakeLimit is an error.
 func NewReader(conn net.Conn) *Reader {
-	return &Reader{conn: conn, limit: handshakeLimit, buf: make([]byte, readSize)}
+	return &Reader{conn: conn, limit: handshakeLimit, frames: wire.Splitter{Heap: heaproom.Make}, buf: make([]byte, readSize)}
 }
 
 // Admit raises the frame size limit to wire.MaxFrame. Call it once the peer has a session.
@@ -114,6 +115,7 @@ func (r *Reader) Chunks() int64 { return r.chunks.Load() }
 
 // split collects the buffer's complete frames in r.batch.
 func (r *Reader) split() error {
+	clear(r.batch) // a large frame would stay until a batch is as long again
 	r.batch = r.batch[:0]
 	for {
 		frame, n, err := r.frames.Next(r.buf[r.from:r.to])

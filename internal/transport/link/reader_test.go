@@ -6,11 +6,14 @@ import (
 	"io"
 	"net"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+	"weak"
 
+	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
@@ -200,4 +203,28 @@ func TestReaderBatchesABacklog(t *testing.T) {
 	if batches > 8 || len(r.buf) > maxBatchSize {
 		t.Errorf("%d bytes take %d batches and a buffer of %d bytes", len(backlog), batches, len(r.buf))
 	}
+}
+
+func TestReaderKeepsNoLargeFrameOfAnEarlierBatch(t *testing.T) {
+	const valueBytes = 4 << 20
+	head := wire.Frame{Type: wire.ReadReply, Head: kv.Head{Kind: kv.Live, Length: valueBytes}}
+	conn := &scripted{err: io.EOF}
+	c := wire.NewChunker(wire.AppendUnsealed(nil, &head), make([]byte, valueBytes))
+	for seq := uint32(1); c.Remaining() > 0; seq++ {
+		conn.pieces = append(conn.pieces, c.AppendNext(nil, seq))
+	}
+	announced := 0
+	r := NewReader(conn)
+	r.frames.Heap = func(bytes int) { announced = bytes }
+	r.Admit()
+	batch, err := r.Next()
+	require.NoError(t, err)
+	require.Equal(t, announced, len(batch[0]))
+	frame := weak.Make(&batch[0][0])
+	fails(t, r, "EOF")
+	runtime.GC()
+	if frame.Value() != nil {
+		t.Error("the reader still refers to the frame")
+	}
+	runtime.KeepAlive(r)
 }

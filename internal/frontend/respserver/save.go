@@ -134,26 +134,34 @@ func (s *Server) writeDump(ctx context.Context) error { return s.runDump(ctx, Du
 
 // runDump writes a client's dump through a method of the keeper, or without one to the backup directory.
 //
-// Config.Save sets the backup time, but the keeper may then fail to move the file into place. That dump is no backup,
-// so the earlier time is restored, unless another backup has ended since the write.
+// Config.Save reports the backup time before the keeper has moved the file into place. A failure or a crash in between
+// leaves the previous dump, so that time takes effect only afterwards.
 func (s *Server) runDump(ctx context.Context, run func(DumpKeeper, context.Context, WriteDump) error) error {
 	if s.cfg.Keeper == nil {
 		_, err := s.cfg.Save(ctx, s.Settings().BackupDir, s.ServeTrusted)
 		return err
 	}
-	var before, after int64
-	err := run(s.cfg.Keeper, ctx, func(dir string) (int64, error) {
-		earlier := s.Settings().BackupTime
-		keys, err := s.cfg.Save(ctx, dir, s.ServeTrusted)
-		if err == nil {
-			before, after = earlier, s.Settings().BackupTime
-		}
-		return keys, err
-	})
-	if err != nil && after != before && after == s.Settings().BackupTime {
-		s.setBackupTime(before)
+	var backupTime atomic.Pointer[resp.Setting]
+	serve := func(nc net.Conn) { s.serveChild(nc, keptDumpHost{s.newTrustedHost(), &backupTime}) }
+	err := run(s.cfg.Keeper, ctx, func(dir string) (int64, error) { return s.cfg.Save(ctx, dir, serve) })
+	if reported := backupTime.Load(); err == nil && reported != nil {
+		_ = s.settings.set([]resp.Setting{*reported}) // dsctl sends a valid time
 	}
 	return err
+}
+
+// keptDumpHost serves the process that writes a dump for the keeper, and withholds the backup time that it sets.
+type keptDumpHost struct {
+	trustedHost
+	backupTime *atomic.Pointer[resp.Setting]
+}
+
+func (h keptDumpHost) Configure(changes []resp.Setting) *resp.SettingError {
+	if len(changes) != 1 || changes[0].Name != "backup-time" {
+		return h.trustedHost.Configure(changes)
+	}
+	h.backupTime.Store(&changes[0])
+	return nil
 }
 
 // replyToSave completes a SAVE. Only the log has the cause of a failure, since it may name keys that the
@@ -182,7 +190,9 @@ func (c *Conn) completeCommand(tag uint64, failure string) {
 
 // ServeTrusted serves a connection that needs no password, has all commands, and is admitted beyond
 // maxclients. Unlike a probe it counts as a client, so it receives invalidations.
-func (s *Server) ServeTrusted(nc net.Conn) {
+func (s *Server) ServeTrusted(nc net.Conn) { s.serveChild(nc, s.newTrustedHost()) }
+
+func (s *Server) serveChild(nc net.Conn, h resp.Host) {
 	socket, err := s.cfg.Loops[0].Register(nc)
 	if err != nil {
 		s.reportAcceptError(err)
@@ -193,7 +203,7 @@ func (s *Server) ServeTrusted(nc net.Conn) {
 	s.mu.Unlock()
 	limits := s.probeLimits
 	limits.OwnsIndexes = true
-	c := newConn(s, socket, &limits, trustedHost{(*host)(s), acl.New("")})
+	c := newConn(s, socket, &limits, h)
 	c.child = true
 	s.startConn(c)
 }
@@ -203,5 +213,7 @@ type trustedHost struct {
 	*host
 	own *acl.Users
 }
+
+func (s *Server) newTrustedHost() trustedHost { return trustedHost{(*host)(s), acl.New("")} }
 
 func (h trustedHost) WithUsers(use func(*acl.Users)) { use(h.own) }

@@ -226,45 +226,52 @@ func TestStatusIsThatOfTheLatestDumpOfEitherKind(t *testing.T) {
 	expect(true, 3)
 }
 
-// failingKeeper can't move a dump into place after it was written.
-type failingKeeper struct {
+// movingKeeper calls move to put a dump into place after it was written.
+type movingKeeper struct {
 	fakeKeeper
-	afterWrite func()
+	move func() error
 }
 
-func (k *failingKeeper) RunSave(ctx context.Context, write WriteDump) error {
+func (k *movingKeeper) RunSave(ctx context.Context, write WriteDump) error {
 	return k.RunFinalSave(ctx, write)
 }
 
-func (k *failingKeeper) RunFinalSave(_ context.Context, write WriteDump) error {
+func (k *movingKeeper) RunFinalSave(_ context.Context, write WriteDump) error {
 	_, _ = write("")
-	k.afterWrite()
-	return errDump
+	return k.move()
 }
 
-func TestDiscardedDumpIsNoBackup(t *testing.T) {
+func TestDumpIsNoBackupUntilItIsInPlace(t *testing.T) {
 	const saveFailure = "-ERR the dump has failed: see the router's log"
 	for _, tc := range []struct {
 		name, command, reply string
+		moveErr              error
 		otherBackup          int64 // the time of one that ends after the dump was written
 		want                 string
 	}{
-		{"save", "SAVE", saveFailure, 0, ":100"},
-		{"shutdown", "SHUTDOWN SAVE", "-ERR Errors trying to SHUTDOWN. Check logs.", 0, ":100"},
-		{"later backup", "SAVE", saveFailure, 300, ":300"},
+		{"moved", "SAVE", "+OK", nil, 0, ":200"},
+		{"save", "SAVE", saveFailure, errDump, 0, ":100"},
+		{"shutdown", "SHUTDOWN SAVE", "-ERR Errors trying to SHUTDOWN. Check logs.", errDump, 0, ":100"},
+		{"later backup", "SAVE", saveFailure, errDump, 300, ":300"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
+			near, far := require.TCPPair(t)
 			var s *Server
-			keeper := &failingKeeper{afterWrite: func() {
+			keeper := &movingKeeper{move: func() error {
+				if stored := s.Settings().BackupTime; stored != 100 {
+					t.Errorf("a crash during the move leaves the backup time %d", stored)
+				}
 				if tc.otherBackup != 0 {
 					s.setBackupTime(tc.otherBackup)
 				}
+				return tc.moveErr
 			}}
 			s, _ = startPort(t, func(c *Config) {
 				c.Keeper, c.Submit = keeper, c.Engine.(*mapEngine).Submit
 				c.Shutdown = func(resp.Shutdown, string) {}
-				c.Save = func(context.Context, string, func(net.Conn)) (int64, error) {
-					s.setBackupTime(200)
+				c.Save = func(_ context.Context, _ string, serve func(net.Conn)) (int64, error) {
+					serve(far)
+					newTestClient(t, near).expect("CONFIG SET backup-time 200", "+OK") // as dsctl backup does
 					return 0, nil
 				}
 			})

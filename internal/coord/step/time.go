@@ -20,6 +20,10 @@ const (
 
 // Timekeeper derives the core's two clocks from the driver's: MonoMillis for deadlines and Expiry for
 // records. With the raw wall clock, one wrong reading could expire every key permanently.
+//
+// A virtual machine whose monotonic clock stops in a pause sees only a jump of the wall clock, so its keys outlive
+// their deadlines. Rejected: following a jump that has lasted, because a wrong or a corrected clock lasts too, and the
+// locks that were taken meanwhile would end early.
 type Timekeeper struct {
 	started  bool
 	LastMono int64 // Now.Mono of the latest step

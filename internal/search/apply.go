@@ -19,7 +19,7 @@ const (
 	accountBytes = 128 << 10
 	// rowOverhead stands for the memory of a row whose document is empty.
 	rowOverhead = 128
-	// maxUnreadable bounds the damaged documents that are read again without a write or a comparison.
+	// maxUnreadable bounds the failed documents that are read again without a write or a comparison.
 	maxUnreadable = 1024
 )
 
@@ -193,8 +193,12 @@ func (w *worker) put(key string, d *command.Document) error {
 // putFailure gives a key a row without a version, so that each comparison reads it again: a replica may have
 // returned, or the memory limit may have been raised.
 func (w *worker) putFailure(e entry, failure *documentFailure) error {
-	w.x.rows.PutFailure(e.key, kv.Head{Kind: kv.Live, Type: e.head.Type, Expiry: e.head.Expiry}, failure.text)
-	if failure.mayHeal && len(w.unreadable) < maxUnreadable {
+	head := kv.Head{Kind: kv.Live, Type: e.head.Type, Expiry: e.head.Expiry}
+	w.x.rows.PutFailure(e.key, head, failure.text, failure.oversized)
+	w.noteHead(head)
+	// An expiry that the head does not show can shrink or delete the document without a write.
+	mayShrink := failure.oversized && (!e.head.Exists() || e.head.Type.HasExpiringFields())
+	if (failure.mayHeal || mayShrink) && len(w.unreadable) < maxUnreadable {
 		if len(w.unreadable) == 0 {
 			w.rereadAt = time.Now().Add(rereadInterval)
 		}

@@ -1,6 +1,7 @@
 package search
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/binary"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/distributedstorage/ds/internal/search/engine"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/transport/indexerlink"
+	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
 
 func listTags(count int) string {
@@ -25,17 +27,87 @@ func listTags(count int) string {
 	return tags.String()
 }
 
-func TestLargeRowIsAFailureUntilTheMemoryIsRaised(t *testing.T) {
+func TestLargeRowFailsSearchesUntilTheMemoryIsRaised(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk := newFakeDisk(t)
 		r := startRig(t, newFakeStore(1), disk.attach, func(s *indexer) { s.budget = control.NewBudget(16 << 20) })
 		r.store.fill("a", 1)
 		r.store.set("a-large", hash("t", listTags(70_000)))
 		r.create("a")
-		r.expectCount("a", 1)
+		r.expectError("ft.search a *", `"a-large"`, "--search-memory")
 		require.Equal(t, strings.Contains(r.describe("a").LastCause, "--search-memory"), true)
 		r.stop()
+		r = startRig(t, r.store, disk.attach, func(s *indexer) { s.budget = control.NewBudget(16 << 20) })
+		r.expectError("ft.search a *", `"a-large"`, "--search-memory")
+		r.stop()
 		startRig(t, r.store, disk.attach).expectCount("a", 2)
+	})
+}
+
+// Redis would find the document, so a result without it is wrong. That does not hold for a value of the wrong kind.
+func TestLargeDocumentFailsSearchesUntilItIsGone(t *testing.T) {
+	const life = 10 * time.Second
+	waitForExpiry := func(*rig) { pass(life + rereadInterval) }
+	for name, c := range map[string]struct {
+		prepare func(*fakeStore, *record)
+		remove  func(*rig)
+	}{
+		"deleted": {func(*fakeStore, *record) {}, func(r *rig) { r.store.set("a-large", nil) }},
+		"expired": {func(_ *fakeStore, large *record) { large.expiry = readStoreClock() + life.Milliseconds() }, waitForExpiry},
+		"without its field": {func(_ *fakeStore, large *record) {
+			large.fieldExpires = map[string]int64{"blob": readStoreClock() + life.Milliseconds()}
+			large.fields["n"] = "word"
+		}, waitForExpiry},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := startRig(t, newFakeStore(1))
+				r.store.fill("a", 1)
+				r.store.fill("b", 1)
+				r.store.set("a-word", hash("n", "word"))
+				r.create("a")
+				r.create("b")
+				r.expectCount("a", 1)
+				r.store.locked(func() {
+					r.store.readErrs["a-large"] = refuseDocument(t)
+					large := &record{fields: map[string]string{"t": "x", "blob": "…"}, paged: true}
+					c.prepare(r.store, large)
+					r.store.setLocked("a-large", large)
+				})
+				r.store.set("a-word2", hash("n", "word"))
+				r.expectError("ft.search a @t:{x} NOCONTENT", `"a-large"`, "64 MiB")
+				r.expectError("ft.aggregate ann a * GROUPBY 0 REDUCE COUNT 0", `"a-large"`)
+				require.Equal(t, strings.Contains(flatten(r.ask("ft.info a")), "a-large"), true)
+				require.Equal(t, r.describe("a").State, indexerlink.OverLimit)
+				r.expectCount("b", 1)
+
+				r.store.locked(func() { clear(r.store.readErrs) })
+				c.remove(r)
+				pass(time.Second)
+				require.Equal(t, r.describe("a").State, indexerlink.Ready)
+				r.expectCount("a", 1)
+			})
+		})
+	}
+}
+
+// refuseDocument returns the error of a read to which the store replies that the document is too large.
+func refuseDocument(t *testing.T) error {
+	in := bufio.NewReader(strings.NewReader("-" + command.ErrDocumentTooLarge + "\r\n"))
+	r, err := readDocument(&respcodec.Reader{Reader: in}, 0)
+	require.NoError(t, err)
+	return r.err
+}
+
+func TestDropDeletesALargeDocument(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := newFakeStore(1)
+		store.set("a-large", hash("t", "x"))
+		store.readErrs["a-large"] = refuseDocument(t)
+		r := startRig(t, store)
+		r.create("a")
+		r.expect("ft.dropindex a DD", "OK")
+		store.locked(func() { require.Equal(t, store.records["a-large"] == nil, true) })
 	})
 }
 

@@ -61,6 +61,9 @@ func (r *request) evaluateAtCut(name string, evaluate evaluator, previous *resul
 		return nil, err
 	}
 	defer v.close()
+	if err := v.x.rows.CheckComplete(v.now); err != nil {
+		return nil, err
+	}
 	if err := r.acquire(v.x.evaluations); err != nil {
 		return nil, err
 	}

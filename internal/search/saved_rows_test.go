@@ -84,7 +84,7 @@ func TestRestartReadsAFailedDocumentAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disk, store := newFakeDisk(t), newFakeStore(1)
 		store.fill("a", 2)
-		store.readErrs["a0"] = &documentFailure{text: "ERR too large for this limit"}
+		store.readErrs["a0"] = &documentFailure{text: "ERR the collection is damaged"}
 		r := startRig(t, store, disk.attach)
 		r.create("a")
 		r.expectCount("a", 1)

@@ -54,8 +54,9 @@ type reading struct {
 
 // documentFailure means that a document is damaged or too large. It concerns no other key.
 type documentFailure struct {
-	text    string
-	mayHeal bool // a read may succeed although the key is not written
+	text      string
+	mayHeal   bool // a read may succeed although the key is not written
+	oversized bool
 }
 
 // Error returns the error reply.

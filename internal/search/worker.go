@@ -29,7 +29,7 @@ type worker struct {
 	x          *index
 	comparison *comparison // nil unless one is in progress
 
-	unreadable      map[string]kv.Head // the damaged documents, with the versions in which they were expected
+	unreadable      map[string]kv.Head // the failures that may end by themselves, with the versions in which they were expected
 	rereadAt        time.Time
 	uncompactedRows int // the number of rows of which a copy did not fit, or 0
 
@@ -146,7 +146,7 @@ func (w *worker) purgeExpired(now int64) error {
 	return w.account()
 }
 
-// scheduleRereads adds the damaged documents to the backlog from time to time.
+// scheduleRereads adds the unreadable documents to the backlog from time to time.
 func (w *worker) scheduleRereads() {
 	if len(w.unreadable) == 0 || time.Now().Before(w.rereadAt) {
 		return

@@ -20,8 +20,8 @@ type Budget struct {
 	Rows        int64 // of all indexes
 	Backlogs    int64 // of all indexes
 	Batch       int64 // one reply with changes; a longer one is a break
-	Document    int64 // a larger document is an indexing failure
-	Row         int64 // a document whose indexed values need more is one too
+	Document    int64 // a larger document fails the searches of its index
+	Row         int64 // a document whose indexed values need more does so too
 	Recent      int64 // one of the two generations of recent documents
 	Replies     int64 // for the evaluations and replies of all requests; see LargeReply
 	Connections int

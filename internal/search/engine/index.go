@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"strings"
 
 	"github.com/RoaringBitmap/roaring/v2"
 
@@ -39,6 +40,7 @@ type Index struct {
 	indexed, failed *roaring.Bitmap
 	causes          lists[byte] // of the failures
 	lastFailed      uint32
+	oversized       *roaring.Bitmap // the failed rows whose documents are too large; see CheckComplete
 
 	columns []column          // by field
 	present []*roaring.Bitmap // by field; nil without INDEXMISSING
@@ -66,6 +68,7 @@ type rowHeader struct {
 	version             Version
 	expiry, fieldExpiry int64
 	cause               string // not empty if the row has failed
+	oversized           bool
 }
 
 // New returns an empty index. A document whose row would need more than maxRowBytes of memory is a failure.
@@ -78,6 +81,7 @@ func New(d *Definition, maxRowBytes int64, shelf Shelf) *Index {
 		keys:        newNames(),
 		indexed:     roaring.New(),
 		failed:      roaring.New(),
+		oversized:   roaring.New(),
 		present:     make([]*roaring.Bitmap, len(d.fields)),
 		digests:     vectorDigests{byField: make([][]uint64, len(d.fields))},
 		cells:       make([]cell, len(d.fields)),
@@ -118,16 +122,32 @@ func (x *Index) Put(key string, d *command.Document) {
 // limit may have been raised since the index was saved.
 func (x *Index) refuseRow(header *rowHeader) {
 	header.version = Version{}
+	header.oversized = true
 	header.cause = fmt.Sprintf("the indexed values of the document need more than %d bytes, "+
 		"the most that --search-memory allows for one", x.maxRowBytes)
 }
 
-// PutFailure replaces the row of a key with a failure, for a document that the caller can't read.
-func (x *Index) PutFailure(key string, h kv.Head, cause string) {
+// PutFailure replaces the row of a key with a failure, for a document that the caller can't read. It is
+// damaged, unless it is oversized.
+func (x *Index) PutFailure(key string, h kv.Head, cause string, oversized bool) {
 	if cause == "" {
 		cause = "the document can't be read"
 	}
-	x.store([]byte(key), rowHeader{version: VersionOf(h), expiry: h.Expiry, cause: cause})
+	x.store([]byte(key), rowHeader{version: VersionOf(h), expiry: h.Expiry, cause: cause, oversized: oversized})
+}
+
+// CheckComplete returns the error for a query while the index lacks a document that is too large and live at now.
+// Redis would index that document, and any query might match it.
+func (x *Index) CheckComplete(now int64) error {
+	if x.oversized.IsEmpty() {
+		return nil
+	}
+	s := x.countRows(x.indexed, x.withoutExpired(x.oversized, now))
+	if s.Oversized == 0 {
+		return nil
+	}
+	return fmt.Errorf("ERR the index is incomplete until the document %.200q is shrunk or deleted: %s",
+		s.LastFailedKey, strings.TrimPrefix(s.LastFailure, "ERR "))
 }
 
 // store replaces a row with the values in x.cells, and empties those.
@@ -154,6 +174,9 @@ func (x *Index) store(key []byte, header rowHeader) {
 		x.failed.Add(row)
 		x.causes.set(row, []byte(header.cause))
 		x.lastFailed = row
+		if header.oversized {
+			x.oversized.Add(row)
+		}
 	}
 	for i := range x.cells {
 		x.cells[i].reset()
@@ -180,6 +203,7 @@ func (x *Index) clearRow(row uint32) {
 	}
 	x.indexed.Remove(row)
 	x.failed.Remove(row)
+	x.oversized.Remove(row)
 	x.causes.clear(row)
 }
 
@@ -215,6 +239,12 @@ func (x *Index) Version(key string) (v Version, found bool) {
 func (x *Index) Failed(key string) bool {
 	row, found := x.keys.find([]byte(key))
 	return found && x.failed.Contains(row)
+}
+
+// IsOversized reports whether the row of a key is a failure because of its size.
+func (x *Index) IsOversized(key string) bool {
+	row, found := x.keys.find([]byte(key))
+	return found && x.oversized.Contains(row)
 }
 
 // Keys iterates over the keys of all rows, also the failed and the expired ones.
@@ -306,9 +336,10 @@ func (x *Index) Memory() int64 {
 type Stats struct {
 	Documents int // without the failures
 	Failures  int
+	Oversized int   // among the failures
 	Terms     int   // the distinct words of each text field
 	Memory    int64 // bytes
-	// These describe one failure, preferably the latest. They are empty if there is none.
+	// These describe one failure, preferably an oversized one, and the latest. They are empty if there is none.
 	LastFailure, LastFailedKey string
 }
 
@@ -321,6 +352,9 @@ func (x *Index) countRows(indexed, failed *roaring.Bitmap) Stats {
 		if text, ok := c.(*textColumn); ok {
 			s.Terms += text.dictionary.terms.count
 		}
+	}
+	if s.Oversized = int(failed.AndCardinality(x.oversized)); s.Oversized > 0 {
+		failed = roaring.And(failed, x.oversized)
 	}
 	if s.Failures > 0 {
 		row := x.lastFailed

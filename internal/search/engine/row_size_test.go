@@ -107,6 +107,9 @@ func TestVerdictDependsOnlyOnTheDocumentAndTheLimit(t *testing.T) {
 	if !small.Failed("k") {
 		t.Error("other rows have made the document fit")
 	}
+	if compacted := must(small.Compact(math.MaxInt64, func() error { return nil })); compacted.CheckComplete(0) == nil {
+		t.Error("the compacted index passes for complete")
+	}
 	if raised := must(load(small.Definition(), save(small))); raised.Confirm("k", d.Head) {
 		t.Error("the failure outlives a higher limit")
 	}

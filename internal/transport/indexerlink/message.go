@@ -37,7 +37,7 @@ type IndexState string
 const (
 	Building  IndexState = "building"   // it is loaded, built, or compared with the store
 	Ready     IndexState = "ready"      // it answers
-	OverLimit IndexState = "over_limit" // its rows were freed to stay within the memory limit
+	OverLimit IndexState = "over_limit" // its rows were freed to stay within the memory limit, or a document is too large
 	Invalid   IndexState = "invalid"    // its stored definition can't be parsed; LastCause says why
 )
 

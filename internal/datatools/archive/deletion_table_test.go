@@ -15,7 +15,7 @@ func TestDeletionTableEqualsAMap(t *testing.T) {
 	isObsolete := func(d deletion) bool { return d.state == keyBack }
 	for seed := range require.Seeds(t, 3) {
 		random := rand.New(rand.NewPCG(uint64(seed), 0))
-		table, model := deletionTable{dir: t.TempDir()}, map[uint64][]deletion{}
+		table, model := deletionTable{}, map[uint64][]deletion{}
 		keys := []uint64{0}
 		for i := range uint64(40) { // these run past the table's end
 			keys = append(keys, math.MaxUint64-i)
@@ -32,26 +32,21 @@ func TestDeletionTableEqualsAMap(t *testing.T) {
 			}
 			d.state = keyBack
 			model[d.key][len(model[d.key])-1] = d
-			_, err := table.visitKey(d.key, func(slot int64, found deletion) error {
-				if found.checksum != i {
-					return nil
+			for found := range table.find(d.key) {
+				if found.checksum == i {
+					found.state = keyBack
 				}
-				return table.store(slot, d)
-			})
-			require.NoError(t, err)
+			}
 		}
 		listed := map[uint64][]deletion{}
-		require.NoError(t, table.visitAll(func(d deletion) error {
+		for d := range table.all {
 			listed[d.key] = append(listed[d.key], d)
-			return nil
-		}))
+		}
 		for _, key := range keys {
 			var found []deletion
-			_, err := table.visitKey(key, func(_ int64, d deletion) error {
-				found = append(found, d)
-				return nil
-			})
-			require.NoError(t, err)
+			for d := range table.find(key) {
+				found = append(found, *d)
+			}
 			slices.SortFunc(found, byChecksum)
 			slices.SortFunc(listed[key], byChecksum)
 			if !slices.Equal(found, model[key]) || !slices.Equal(listed[key], model[key]) {

@@ -84,11 +84,7 @@ func (a *Archive) compareFlushes(ctx context.Context, flushes []Flush, mayLackFl
 			"choose --at %s, its newest point, or --at %s, before its latest flush", a.newest.Point, flushes[known-1].Before)
 	}
 	t.losses = t.losses[:known]
-	covers, err := t.coversOthers(chosen)
-	if err != nil {
-		return c, err
-	}
-	if !covers {
+	if !t.coversOthers(chosen) {
 		return c, AmbiguousFlushes(slices.DeleteFunc(t.losses, func(l Loss) bool { return !l.isOpen() }))
 	}
 	later := slices.DeleteFunc(t.losses[chosen+1:], Loss.isRestored)

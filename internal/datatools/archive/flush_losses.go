@@ -56,7 +56,7 @@ type lossTracker struct {
 }
 
 func (a *Archive) newLossTracker(ctx context.Context) *lossTracker {
-	return &lossTracker{point: a.newPoint(ctx), seed: maphash.MakeSeed(), deletions: deletionTable{dir: a.scratchDir}}
+	return &lossTracker{point: a.newPoint(ctx), seed: maphash.MakeSeed()}
 }
 
 func (t *lossTracker) close() {
@@ -147,21 +147,20 @@ func (t *lossTracker) observeWrite(r *record) error {
 	if r.Renewal { // which has followed a write
 		return nil
 	}
-	_, err := t.deletions.visitKey(t.hashKey(r), func(slot int64, d deletion) error {
+	for d := range t.deletions.find(t.hashKey(r)) {
 		loss := &t.losses[d.flush]
 		isOfLaterOwner := t.point.header != nil && t.point.header.findSeriesStart() > loss.Before.Segment
 		isLater := isOfLaterOwner || r.Head.Version.Seq > loss.lastSeq
 		if d.state == keyBack || !isLater {
-			return nil
+			continue
 		}
 		items, err := countItems(r)
 		if err != nil {
 			return err
 		}
-		loss.addWrite(&d, r, items)
-		return t.deletions.store(slot, d)
-	})
-	return err
+		loss.addWrite(d, r, items)
+	}
+	return nil
 }
 
 // addWrite accounts for a later record of a missing key. A tombstone shows that the key has existed again.
@@ -226,9 +225,9 @@ func (t *lossTracker) addDeletion(r *record) error {
 
 // coversOthers reports whether a flush has deleted every key that is missing because of another one in
 // t.losses.
-func (t *lossTracker) coversOthers(chosen int) (bool, error) {
+func (t *lossTracker) coversOthers(chosen int) bool {
 	if slices.ContainsFunc(t.losses[:chosen], Loss.isOpen) {
-		return false, nil
+		return false
 	}
 	var uncovered int64
 	for _, later := range t.losses[chosen+1:] {
@@ -238,22 +237,20 @@ func (t *lossTracker) coversOthers(chosen int) (bool, error) {
 	}
 	mayBeUndone := t.losses[chosen].Missing == t.losses[chosen].doubtful
 	if mayBeUndone || uncovered == 0 {
-		return uncovered == 0, nil
+		return uncovered == 0
 	}
-	err := t.deletions.visitAll(func(later deletion) error {
+	for later := range t.deletions.all {
 		isMissing := int(later.flush) < len(t.losses) && t.losses[later.flush].isOpen() && later.state != keyBack
 		if int(later.flush) <= chosen || !isMissing {
-			return nil
+			continue
 		}
-		_, err := t.deletions.visitKey(later.key, func(_ int64, d deletion) error {
+		for d := range t.deletions.find(later.key) {
 			if int(d.flush) == chosen {
 				uncovered--
 			}
-			return nil
-		})
-		return err
-	})
-	return uncovered == 0, err
+		}
+	}
+	return uncovered == 0
 }
 
 func (p *Point) isFlushed(r *record) bool {

@@ -47,14 +47,6 @@ func (s *File) Write(p []byte) (int, error) {
 	return s.File.Write(p)
 }
 
-// Extend makes an empty file that long, for calls of WriteAt.
-func (s *File) Extend(bytes int64) error {
-	if err := s.checkGrowth(bytes); err != nil {
-		return err
-	}
-	return s.Truncate(bytes)
-}
-
 // checkGrowth counts bytes that are about to be added, and fails if a shared disk is nearly full.
 func (s *File) checkGrowth(bytes int64) error {
 	s.size += bytes

@@ -35,7 +35,7 @@ var allKinds = slices.Concat(slices.Sorted(maps.Keys(sequences)), drawnKinds)
 
 const (
 	routers = 3
-	servers = 4 // the last one is a standby until the first resize
+	servers = 4 // the last one is a spare until the first resize
 )
 
 // role identifies a process at the time a fault begins: 0 is the leader, 1 and 2 are the next routers, and

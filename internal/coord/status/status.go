@@ -39,7 +39,7 @@ type ServerStatus struct {
 	Store  kv.ID  // zero: it never had a session
 	Since  int64  // when State last changed, in Unix milliseconds
 	Slow   bool   // requests avoid it if another replica suffices
-	Spare  bool   // standby: it has no replicas, and the target layout gives it none
+	Spare  bool   // it has no replicas, and the target layout gives it none
 
 	// As of the last heartbeat; meaningless while the server is down.
 	Room         wire.Capacity

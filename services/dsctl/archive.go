@@ -56,8 +56,8 @@ type archiveRunCmd struct {
 	archiveLocation
 	Keep       string `env:"DS_ARCHIVE_KEEP" placeholder:"7d" help:"How long points stay restorable, such as 36h or 30d; 0 keeps all. The default is the period that the archive records, or 7d. A shorter period applies a day later."`
 	ForceKeep  bool   `help:"Apply a shorter --keep at once."`
-	Spool      string `env:"DS_ARCHIVE_SPOOL" placeholder:"DIR" help:"Directory for changes that are not uploaded yet. The default is in the user's cache directory."`
-	SpoolLimit string `env:"DS_ARCHIVE_SPOOL_LIMIT" placeholder:"1GiB" help:"Size of the spool at which the archiver stops reading changes. The default is 1GiB."`
+	Spool      string `env:"DS_ARCHIVE_SPOOL" placeholder:"DIR" help:"Directory of the upload queue, in which changes wait until they are uploaded. The default is in the user's cache directory."`
+	SpoolLimit string `env:"DS_ARCHIVE_SPOOL_LIMIT" placeholder:"1GiB" help:"Size of the upload queue at which the archiver stops reading changes. The default is 1GiB."`
 	NewBase    bool   `help:"Copy all keys again now, so that new restore points do not depend on a damaged segment."`
 }
 
@@ -93,10 +93,10 @@ func (r *archiveRunCmd) Run(s *session) (err error) {
 // runWithTemporarySpool serves a user without a home directory.
 func runWithTemporarySpool(s *session, cfg archive.Config) (err error) {
 	if cfg.Spool, err = os.MkdirTemp("", "dsctl-"); err != nil {
-		return fmt.Errorf("the spool can't be created: %w: choose a directory with --spool", err)
+		return fmt.Errorf("the upload queue can't be created: %w: choose a directory with --spool", err)
 	}
 	defer os.RemoveAll(cfg.Spool)
-	cfg.Note("the spool is temporary, and is removed at the end: choose a lasting one with --spool")
+	cfg.Note("the upload queue is temporary, and is removed at the end: choose a lasting one with --spool")
 	return archive.Run(s.ctx, cfg)
 }
 

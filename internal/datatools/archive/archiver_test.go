@@ -127,7 +127,7 @@ func TestBucketOutage(t *testing.T) {
 	s.bucket.down.Store(true)
 	s.do("SET", "a", 1)
 	s.awaitReport("the error", func(r health.Archive) bool { return strings.Contains(r.Error, "unavailable") && r.SpoolBytes > 0 })
-	p.await("the spool is full")
+	p.await("the upload queue is full")
 	s.do("SET", "b", 1)
 	s.do("FLUSHALL")
 	require.Equal(t, IsBehind(t.Context(), s.cfg.Router, longLimit, 0, s.bucket.String()), true)
@@ -216,7 +216,7 @@ func TestUnwritableSpoolEndsTheArchiver(t *testing.T) {
 	p := s.start().await("base is complete")
 	require.NoError(t, os.Rename(s.cfg.Spool, filepath.Join(t.TempDir(), "moved")))
 	s.do("SET", "a", 1)
-	require.ErrorContains(t, p.wait(), "the spool can't be")
+	require.ErrorContains(t, p.wait(), "the upload queue can't be")
 	require.NoError(t, s.start().await("restore points resume").stop())
 	require.Equal(t, listKeys(t, latest(t, s.bucket)), "0:a")
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 )
 
-// spool is the directory of the segments that are not uploaded yet. One goroutine adds them, and another
-// removes them.
+// spool is the upload queue: the directory of the segments that are not uploaded yet, which --spool names. One
+// goroutine adds them, and another removes them.
 type spool struct {
 	dir   string
 	lock  io.Closer
@@ -33,10 +33,10 @@ func openSpool(parent, location string) (s *spool, err error) {
 	sum := sha256.Sum256([]byte(location))
 	s = &spool{dir: filepath.Join(parent, fmt.Sprintf("spool-%x", sum[:8])), added: make(chan struct{}, 1)}
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
-		return nil, fmt.Errorf("the spool can't be created: %w: choose another directory with --spool", err)
+		return nil, fmt.Errorf("the upload queue can't be created: %w: choose another directory with --spool", err)
 	}
 	if s.lock, err = hostfs.FS.Lock(filepath.Join(s.dir, "LOCK")); err != nil {
-		return nil, fmt.Errorf("the spool %s can't be locked, probably because another archiver uses it: %w", s.dir, err)
+		return nil, fmt.Errorf("the upload queue %s can't be locked, probably because another archiver uses it: %w", s.dir, err)
 	}
 	return s, nil
 }
@@ -67,7 +67,7 @@ func (s *spool) resume(uploaded *header) (note string, err error) {
 	}
 	for _, n := range stale {
 		if err = cmp.Or(err, os.Remove(s.path(n))); n > last.Segment || len(stale) > 1 { // one may have been uploaded
-			note = fmt.Sprintf("dropped %d spooled segments that do not continue the archive; their time is a gap", len(stale))
+			note = fmt.Sprintf("dropped %d queued segments that do not continue the archive; their time is a gap", len(stale))
 		}
 	}
 	return note, err
@@ -115,7 +115,7 @@ func (s *spool) setAside(segments []int64, name, contents string) (note string, 
 	if err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("the spool has %s. They are now in %s: "+
+	return fmt.Sprintf("the upload queue has %s. They are now in %s: "+
 		"copy the archive's files before %s there and restore from it, or delete it", contents, dir, segmentName(slices.Min(segments))), nil
 }
 

@@ -28,7 +28,8 @@ const (
 func (t task) String() string {
 	return [...]string{
 		"reading the archive", "following the archive",
-		"uploading", "spooling", "reading the feed", "checking the base", "retention", "reporting to the router",
+		"uploading", "adding to the upload queue", "reading the feed",
+		"checking the base", "retention", "reporting to the router",
 	}[t]
 }
 

@@ -37,7 +37,7 @@ func (a *archiver) uploadAll(ctx context.Context) error {
 func (a *archiver) upload(ctx context.Context, n int64) error {
 	f, err := a.spool.open(n)
 	if err != nil {
-		return fmt.Errorf("the spool can't be read: %w. Start the archiver again, and it reads those changes from the store", err)
+		return fmt.Errorf("the upload queue can't be read: %w. Start the archiver again, and it reads those changes from the store", err)
 	}
 	defer f.Close()
 	for delay := pollInterval; ; delay = min(2*delay, maxUploadDelay) {

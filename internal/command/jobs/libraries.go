@@ -10,9 +10,9 @@ type library struct {
 	fields  []field // the element is a JSON object that has them all; nil accepts any element
 	receipt Receipt
 	onClose Receipt // replaces receipt if redeliver-on-close names the key; NoJob keeps it
-	// isForWriters limits the row to a pop that is ByWriter. Neither an operator's nor one in a replayed log is.
-	isForWriters bool
-	isAmbiguous  bool // see Ambiguous
+	// needs limits the row to a pop with these properties, which neither an operator's nor one in a replayed log has.
+	needs       Pop
+	isAmbiguous bool // see Ambiguous
 
 	record  *record  // nil if the library keeps no record of a running job
 	signOff *signOff // for BySignOff
@@ -53,15 +53,16 @@ var libraries = []library{
 	{fetch: Script, key: "*retry", isAmbiguous: true, fields: sidekiqFields, receipt: BySignOff, signOff: sidekiqSignOff},
 
 	// Resque
-	{fetch: "lpop", key: "*resque:*queue:*", fields: resqueFields, isForWriters: true, receipt: BySignOff, signOff: resqueSignOff},
+	{fetch: "lpop", key: "*resque:*queue:*", fields: resqueFields, needs: ByWriter, receipt: BySignOff, signOff: resqueSignOff},
 	{fetch: "lpop", key: "*resque:*queue:*", fields: resqueFields, receipt: ByClose},
 
 	// Celery
 	{fetch: "brpop", key: "*", isAmbiguous: true, fields: celeryFields, receipt: ByRecord, record: celeryRecord},
 
-	// RQ; its Queue.compact, which pops from a temporary list; and its worker with --burst
+	// RQ; its Queue.compact, which pops from a temporary list; its worker with --burst; and its Queue.pop_job_id
 	{fetch: "blpop", key: "rq:queue:*", receipt: ByChildRecord, record: rqRecord},
 	{fetch: "lpop", key: "rq:queue:_compact:*", receipt: NoJob},
+	{fetch: "lpop", key: "rq:queue:*", needs: AfterHeartbeat, receipt: ByChildRecord, record: rqRecord},
 	{fetch: "lpop", key: "rq:queue:*", receipt: ByClose, onClose: ByChildRecord, record: rqRecord},
 
 	// Huey

@@ -21,10 +21,11 @@ type Pop uint8
 
 // The properties of a Pop.
 const (
-	MayBeKnown Pop = 1 << iota // a library fetches with this command from such a key
-	Declared                   // Settings.Declared names the key
-	OnClose                    // Settings.OnClose names the key
-	ByWriter                   // the connection has written before, and the pop is not pipelined
+	MayBeKnown     Pop = 1 << iota // a library fetches with this command from such a key
+	Declared                       // Settings.Declared names the key
+	OnClose                        // Settings.OnClose names the key
+	ByWriter                       // the connection has written before, and the pop is not pipelined
+	AfterHeartbeat                 // the connection has sent a command for which IsHeartbeat is true
 	// Ambiguous means that other programs pop like this too, so only the element shows a job. The pop must then not
 	// wait for anything that concerns jobs, and says nothing about earlier ones.
 	Ambiguous
@@ -92,7 +93,7 @@ func recognizeKnown(p Pop, fetch string, key, element []byte) (_ Job, hasRow boo
 	e := envelope{text: element}
 	for i := range libraries {
 		l := &libraries[i]
-		if !l.fetches(fetch, key) || l.isForWriters && p&ByWriter == 0 || !e.hasAll(l.fields) {
+		if !l.fetches(fetch, key) || p&l.needs != l.needs || !e.hasAll(l.fields) {
 			continue
 		}
 		job := Job{Receipt: l.receipt}
@@ -150,6 +151,12 @@ func FindSignOff(key []byte) (_ Name, found bool) {
 		}
 	}
 	return 0, false
+}
+
+// IsHeartbeat reports whether a command is the one with which a worker of RQ precedes its pops. A replayed log has
+// PEXPIREAT instead.
+func IsHeartbeat(name string, argv [][]byte) bool {
+	return name == "expire" && bytes.HasPrefix(argv[1], []byte("rq:worker:"))
 }
 
 func matchesAny(patterns []string, key []byte) bool {

@@ -60,7 +60,8 @@ end
 		producer HSET rq:job:order-7 status queued
 		producer RPUSH QUEUE JOB
 		producer EXEC
-		parent HSET rq:worker:w state idle`
+		parent HSET rq:worker:w state idle
+		parent EXPIRE rq:worker:w 480`
 	rqLoad = `
 		parent HGETALL rq:job:order-7
 		parent HSET rq:worker:w last_heartbeat 2027-01-05T10:00:00Z`
@@ -104,13 +105,23 @@ var replayedJobs = []replay{
 		exit:    rqExit,
 	},
 	{
-		name: "RQ 2 with --burst", queue: rqQueue, element: "order-7", closeConfirms: true,
+		name: "RQ 2 with --burst", queue: rqQueue, element: "order-7",
 		fetch: rqEnqueue + `
 			parent LPOP rq:queue:high
 			parent LPOP QUEUE` + rqLoad,
 		receipt: rqRecord + `
 			parent LPOP rq:queue:high`,
 		exit: rqExit,
+	},
+	{
+		name: "RQ's Queue.pop_job_id", queue: rqQueue, element: "order-7", closeConfirms: true,
+		fetch: `
+			application RPUSH QUEUE JOB
+			application LPOP QUEUE`,
+		receipt: `
+			application RPUSH rq:queue:low JOB
+			application LPOP QUEUE`,
+		exit: `application LPOP QUEUE`,
 	},
 	{
 		name: "Resque 3", queue: "resque:queue:mail", element: `{"class":"InvoiceJob","args":[42,"eur"]}`,
@@ -219,7 +230,7 @@ func TestReplayedWorkers(t *testing.T) {
 	run := func(name string, check func(*testing.T, *jobStore, []*replayer), flags ...string) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := startJobStore(t, "container", append(flags, "--redeliver-window", "1h")...)
+			s := startJobStore(t, "container", append(flags, "--redeliver-window", "1h", "--databases", "32")...)
 			s.awaitReads(t)
 			var all []*replayer
 			for database, r := range slices.Concat(replayedJobs, replayedTokens) {

@@ -14,8 +14,7 @@ type library struct {
 	needs       Pop
 	isAmbiguous bool // see Ambiguous
 
-	record  *record  // nil if the library keeps no record of a running job
-	signOff *signOff // for BySignOff
+	record *record // nil if the library keeps no record of a running job
 }
 
 // record describes the command ZADD KEY SCORE NAME, with which a worker takes charge of a job.
@@ -24,11 +23,6 @@ type record struct {
 	name field  // has the job's name; the zero field stands for the whole element
 	// suffixDigits is the number of hexadecimal digits that may follow the name, after a colon.
 	suffixDigits int
-}
-
-// signOff describes the command SREM KEY WORKER, with which a worker exits in order.
-type signOff struct {
-	keys []string // glob patterns
 }
 
 var (
@@ -40,20 +34,17 @@ var (
 
 	celeryRecord = &record{key: "*", name: deliveryTag}       // its key is a setting, and a tag is a UUID
 	rqRecord     = &record{key: "rq:wip:*", suffixDigits: 32} // RQ 2 appends the ID of the execution
-
-	sidekiqSignOff = &signOff{keys: []string{"processes", "*:processes"}}
-	resqueSignOff  = &signOff{keys: []string{"*resque:*workers"}}
 )
 
 // libraries is the table. The first row that matches applies.
 var libraries = []library{
 	// Sidekiq, and its scheduler
-	{fetch: "brpop", key: "*queue:*", fields: sidekiqFields, receipt: BySignOff, signOff: sidekiqSignOff},
-	{fetch: Script, key: "*schedule", isAmbiguous: true, fields: sidekiqFields, receipt: BySignOff, signOff: sidekiqSignOff},
-	{fetch: Script, key: "*retry", isAmbiguous: true, fields: sidekiqFields, receipt: BySignOff, signOff: sidekiqSignOff},
+	{fetch: "brpop", key: "*queue:*", fields: sidekiqFields, receipt: BySignOff},
+	{fetch: Script, key: "*schedule", isAmbiguous: true, fields: sidekiqFields, receipt: BySignOff},
+	{fetch: Script, key: "*retry", isAmbiguous: true, fields: sidekiqFields, receipt: BySignOff},
 
-	// Resque
-	{fetch: "lpop", key: "*resque:*queue:*", fields: resqueFields, needs: ByWriter, receipt: BySignOff, signOff: resqueSignOff},
+	// Resque, whose worker then stores the job under its own name
+	{fetch: "lpop", key: "*resque:*queue:*", fields: resqueFields, needs: ByWriter, receipt: ByCommand},
 	{fetch: "lpop", key: "*resque:*queue:*", fields: resqueFields, receipt: ByClose},
 
 	// Celery
@@ -65,12 +56,9 @@ var libraries = []library{
 	{fetch: "lpop", key: "rq:queue:*", needs: AfterHeartbeat, receipt: ByChildRecord, record: rqRecord},
 	{fetch: "lpop", key: "rq:queue:*", receipt: ByClose, onClose: ByChildRecord, record: rqRecord},
 
-	// Huey
-	{fetch: "brpop", key: "huey.redis.*", receipt: ByClose, onClose: ByWindow},
+	// Huey, whose worker then asks whether the task is revoked
+	{fetch: "brpop", key: "huey.redis.*", receipt: ByCommand, onClose: ByWindow},
 }
 
-// These lists have each record and sign-off of the table once.
-var (
-	records  = []*record{celeryRecord, rqRecord}
-	signOffs = []*signOff{sidekiqSignOff, resqueSignOff}
-)
+// records has each record of the table once.
+var records = []*record{celeryRecord, rqRecord}

@@ -9,9 +9,12 @@ const (
 	NoJob Receipt = iota
 	// ByClose is the end of the window, or an orderly close of the connection.
 	ByClose
-	// BySignOff is the end of the window, or an orderly close if a worker of the same library and database has signed off
-	// since the pop. A write on the connection replaces the sign-off: php-resque closes it before each job, and a job of
-	// Sidekiq closes it by interrupting its own command.
+	// ByCommand is the end of the window, or an orderly close after a further command. It suits a worker that sends one
+	// before it runs the job, so that only a timeout closes its connection without any.
+	ByCommand
+	// BySignOff is the end of the window, or an orderly close if a worker of the same database has signed off since the
+	// pop: see IsSignOff. A write on the connection replaces the sign-off, because a job closes the connection by
+	// interrupting its own command.
 	BySignOff
 	// ByWindow is only the end of the window.
 	ByWindow
@@ -25,13 +28,13 @@ const (
 // NeedsRecord reports whether neither time nor a close confirms the job.
 func (r Receipt) NeedsRecord() bool { return r == ByRecord || r == ByChildRecord }
 
-// Name is the hash of the text by which a library records a job, or signs off. It differs between libraries.
+// Name is the hash of the text by which a library records a job. It differs between libraries.
 type Name uint64
 
 // Job describes the elements of a pop. The zero value stands for elements that are no jobs.
 type Job struct {
 	Receipt Receipt
-	Name    Name // valid for BySignOff, and if Receipt.NeedsRecord
+	Name    Name // valid if Receipt.NeedsRecord
 }
 
 // MaxReturns is how often a job returns after its worker has given it up. It is then set aside, because a job that

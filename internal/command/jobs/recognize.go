@@ -100,11 +100,8 @@ func recognizeKnown(p Pop, fetch string, key, element []byte) (_ Job, hasRow boo
 		if p&OnClose != 0 && l.onClose != NoJob {
 			job.Receipt = l.onClose
 		}
-		switch {
-		case job.Receipt.NeedsRecord():
+		if job.Receipt.NeedsRecord() {
 			job.Name = l.record.hashName(e.findText(l.record.name))
-		case job.Receipt == BySignOff:
-			job.Name = l.signOff.hashName()
 		}
 		return job, true
 	}
@@ -140,17 +137,9 @@ func (r *record) cutSuffix(member []byte) (name []byte, ok bool) {
 	return member[:colon], len(bytes.TrimLeft(member[colon+1:], "0123456789abcdef")) == 0
 }
 
-func (s *signOff) hashName() Name { return Name(xxh3.HashString(s.keys[0])) }
-
-// FindSignOff reports whether an SREM on the key is that of a worker which exits in order, and returns the name of its
-// library's jobs.
-func FindSignOff(key []byte) (_ Name, found bool) {
-	for _, s := range signOffs {
-		if matchesAny(s.keys, key) {
-			return s.hashName(), true
-		}
-	}
-	return 0, false
+// IsSignOff reports whether an SREM on the key is that of a process of Sidekiq which exits in order.
+func IsSignOff(key []byte) bool {
+	return string(key) == "processes" || bytes.HasSuffix(key, []byte(":processes"))
 }
 
 // IsHeartbeat reports whether a command is the one with which a worker of RQ precedes its pops. A replayed log has

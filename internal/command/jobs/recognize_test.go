@@ -36,12 +36,12 @@ func TestRecognize(t *testing.T) {
 		{"brpop", "app:queue:default", " " + sidekiqJob + "\n", always(BySignOff)},
 		{Script, "app:schedule", sidekiqJob, always(BySignOff)},
 		{Script, "retry", sidekiqJob, always(BySignOff)},
-		{"lpop", "resque:queue:mail", resqueJob, always(BySignOff)},
+		{"lpop", "resque:queue:mail", resqueJob, always(ByCommand)},
 		{"brpop", "anything\x06\x163", celeryTask, always(ByRecord)},
 		{"brpop", "queue:named", celeryTask, always(ByRecord)},
 		{"blpop", "rq:queue:default", "a:b", always(ByChildRecord)},
 		{"lpop", "rq:queue:default", "id", [...]Receipt{ByClose, ByClose, ByChildRecord}},
-		{"brpop", "huey.redis.app", "\x80\x05", [...]Receipt{ByClose, ByClose, ByWindow}},
+		{"brpop", "huey.redis.app", "\x80\x05", [...]Receipt{ByCommand, ByCommand, ByWindow}},
 
 		{"rpop", "queue:default", sidekiqJob, other},
 		{"rpop", "celery", celeryTask, other},
@@ -106,16 +106,11 @@ func TestRecords(t *testing.T) {
 }
 
 func TestSignOffs(t *testing.T) {
-	sidekiq := judge(Settings{}, "brpop", "queue:default", sidekiqJob, true)
-	resque := judge(Settings{}, "lpop", "resque:queue:mail", resqueJob, true)
-	for key, want := range map[string]Job{
-		"processes": sidekiq, "app:processes": sidekiq, "resque:workers": resque, "video_processes": {}, "rq:workers": {},
+	for key, want := range map[string]bool{
+		"processes": true, "app:processes": true, "resque:workers": false, "video_processes": false, "rq:workers": false,
 	} {
-		name, found := FindSignOff([]byte(key))
-		require.Equal(t, found, want != Job{})
-		require.Equal(t, name, want.Name)
+		require.Equal(t, IsSignOff([]byte(key)), want)
 	}
-	require.Equal(t, sidekiq.Name == resque.Name, false)
 }
 
 func TestOnlyANamedQueueExpectsAJob(t *testing.T) {
@@ -132,7 +127,6 @@ func TestEveryRecordIsListed(t *testing.T) {
 	for _, l := range libraries {
 		needsRecord := l.receipt.NeedsRecord() || l.onClose.NeedsRecord()
 		require.Equal(t, slices.Contains(records, l.record), needsRecord)
-		require.Equal(t, slices.Contains(signOffs, l.signOff), l.receipt == BySignOff)
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 // This file ends the wait for a job's receipt. The front end reports what the worker's connection shows. The core itself
 // sees the receipts that can arrive on any connection: a worker's record of its job, and its sign-off.
 
-// awaitedName identifies the jobs that one record or sign-off can confirm.
+// awaitedName identifies the jobs that one record can confirm.
 type awaitedName struct {
 	db   kv.DB
 	name jobs.Name
@@ -28,7 +28,7 @@ type awaitedJob struct {
 func (to *receiver) attach(d *delivery) {
 	s := to.all
 	to.unconfirmed = append(to.unconfirmed, d)
-	d.signOffs, d.returns = s.signOffs[awaitedName{d.db, d.job.Name}], s.returnCounts.get(d.sum)
+	d.signOffs, d.returns = s.signOffs[d.db], s.returnCounts.get(d.sum)
 	if !d.job.Receipt.NeedsRecord() {
 		return
 	}
@@ -84,7 +84,7 @@ func (c *Work) confirm(d *delivery) {
 func (c *Work) ReleaseJob(conn step.ConnID, id uint64) {
 	s := &c.Deliveries
 	s.receivers[conn].detach(id, func(d *delivery) {
-		if d.job.Receipt == jobs.BySignOff && d.signOffs != s.signOffs[awaitedName{d.db, d.job.Name}] {
+		if d.job.Receipt == jobs.BySignOff && d.signOffs != s.signOffs[d.db] {
 			c.confirm(d)
 			return
 		}
@@ -117,8 +117,8 @@ func (s *Deliveries) noteReceipt(r *Request, cmd *command.Command, db kv.DB, key
 	if reply.Kind != command.Int || r.Origin != FromClient {
 		return
 	}
-	if cmd.Name == "srem" {
-		s.noteSignOff(db, key)
+	if cmd.Name == "srem" && jobs.IsSignOff(key) {
+		s.noteSignOff(db)
 	}
 	if len(s.awaited) == 0 {
 		return
@@ -139,15 +139,11 @@ func (s *Deliveries) noteReceipt(r *Request, cmd *command.Command, db kv.DB, key
 	r.jobs.records = append(r.jobs.records, awaitedName{db, names[i]})
 }
 
-func (s *Deliveries) noteSignOff(db kv.DB, key []byte) {
-	name, found := jobs.FindSignOff(key)
-	if !found {
-		return
-	}
+func (s *Deliveries) noteSignOff(db kv.DB) {
 	if s.signOffs == nil {
-		s.signOffs = map[awaitedName]uint64{}
+		s.signOffs = map[kv.DB]uint64{}
 	}
-	s.signOffs[awaitedName{db, name}]++
+	s.signOffs[db]++
 }
 
 // takeRecords detaches the oldest delivery with each name that r has recorded, and calls end with it.

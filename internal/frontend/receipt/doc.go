@@ -7,7 +7,8 @@
 //   - the connection's next pop from a job queue, or QUIT;
 //   - unless it needs a record: a window in which the connection stays open, after TCP has acknowledged the reply, and
 //     at whose end the client's host still answers;
-//   - for jobs.ByClose, and for jobs.BySignOff after a write: an orderly close by the client after that acknowledgement.
+//   - for jobs.ByClose, for jobs.ByCommand after a command, and for jobs.BySignOff after a write: an orderly close by
+//     the client after that acknowledgement.
 //
 // Any other job is released by such a close: its worker has given it up, or has finished it and signed off. A job with
 // jobs.ByChildRecord is also released at the end of its window, if its worker has written and then popped again.

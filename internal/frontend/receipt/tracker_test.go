@@ -25,6 +25,7 @@ type modelJob struct {
 	ackedTicks              int64 // consecutive ticks that found it acknowledged
 	claimed, precedesTheEnd bool
 	hasWrite, isAbandoned   bool
+	isAnswered              bool
 }
 
 type verdicts map[uint64]Verdict
@@ -63,7 +64,8 @@ func (m *model) tick(to verdicts, tick Tick) {
 	m.end(to, func(j *modelJob) (Verdict, bool) {
 		windowEnds := !m.closing && !tick.AwaitsStore && !tick.Silent && (j.ackedTicks-1)*tickMillis >= tick.WindowMillis
 		closesInOrder := closed && !tick.ProxyLags && j.precedesTheEnd
-		closeSuffices := j.Receipt == jobs.ByClose || j.Receipt == jobs.BySignOff && j.hasWrite
+		closeSuffices := j.Receipt == jobs.ByClose || j.Receipt == jobs.BySignOff && j.hasWrite ||
+			j.Receipt == jobs.ByCommand && j.isAnswered
 		switch {
 		case j.ackedTicks == 0 || tick.Reset:
 			return 0, false
@@ -129,6 +131,11 @@ func TestTrackerAgreesWithModel(t *testing.T) {
 				tracker.OnWriteCommand()
 				for _, j := range m.jobs {
 					j.hasWrite = true
+				}
+			case event < 38:
+				tracker.OnInput(started)
+				for _, j := range m.jobs {
+					j.isAnswered = j.End <= started
 				}
 			default:
 				tick := Tick{

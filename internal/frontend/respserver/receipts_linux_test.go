@@ -250,6 +250,7 @@ func TestVerdictDependsOnTheReceipt(t *testing.T) {
 		confirmed, released int64
 	}{
 		"close":                    {jobs.ByClose, []string{closes}, 1, 0},
+		"close after a command":    {jobs.ByCommand, []string{closes}, 1, 0}, // startWorker has sent one
 		"close for a sign-off":     {jobs.BySignOff, []string{closes}, 0, 1},
 		"write for a sign-off":     {jobs.BySignOff, []string{write, closes}, 1, 0},
 		"window for a sign-off":    {jobs.BySignOff, []string{window}, 1, 0},

@@ -15,10 +15,10 @@ import (
 )
 
 // replay is what a library sends for one element, according to its source. Each line of a stage is the name of a
-// connection, and a command. The words QUEUE, JOB, LUA and SHA stand for the key, the element and Sidekiq's script.
+// connection, and a command. The words QUEUE, JOB, LUA and SHA stand for the key, the element and the script.
 // Pops that find nothing have a shorter timeout than in the library.
 type replay struct {
-	name, queue, element string
+	name, queue, element, script string
 
 	fetch   string // enqueues the element, and pops it; the worker then goes on up to its receipt
 	receipt string // follows fetch in a worker that keeps running
@@ -52,6 +52,8 @@ end
 	kombuBody   = `{"body": "W1s0Ml0sIHt9LCB7fV0=", "content-encoding": "utf-8", "content-type": "application/json", `
 	kombuTask   = kombuBody + `"headers": {"lang": "py", "task": "shop.invoice", "id": "0b6e1c52", "eta": null}, ` + kombuProperties
 	kombuResult = kombuBody + `"headers": {}, ` + kombuProperties
+
+	hueyTask = "\x80\x05\x95\x1f\x00\x8c\rhuey.registry\x94\x8c\x07Message\x94."
 
 	rqExecution = "93d05b7e6f214f35a1c860bd7e2a9c14"
 	rqEnqueue   = `
@@ -95,8 +97,8 @@ var replayedJobs = []replay{
 	},
 	replaySidekiqScheduler("schedule"),
 	replaySidekiqScheduler("retry"),
-	replayKombu("kombu 5.6", "", "celery"),
-	replayKombu("kombu 5.6 with a prefix and a priority", "shop:", "reports\x06\x163"),
+	replayKombu("kombu 5.6", "", "celery", kombuTask),
+	replayKombu("kombu 5.6 with a prefix and a priority", "shop:", "reports\x06\x163", kombuTask),
 	{
 		name: "RQ 2", queue: rqQueue, element: "order-7",
 		fetch: rqEnqueue + `
@@ -123,26 +125,7 @@ var replayedJobs = []replay{
 			application LPOP QUEUE`,
 		exit: `application LPOP QUEUE`,
 	},
-	{
-		name: "Resque 3", queue: "resque:queue:mail", element: `{"class":"InvoiceJob","args":[42,"eur"]}`,
-		fetch: `
-			producer SADD resque:queues mail
-			producer RPUSH QUEUE JOB
-			parent SADD resque:workers host:7:mail
-			parent GET resque:pause-all-workers
-			parent LPOP QUEUE`,
-		receipt: `
-			parent SET resque:worker:host:7:mail JOB
-			parent DEL resque:worker:host:7:mail
-			parent INCRBY resque:stat:processed 1
-			parent LPOP QUEUE`,
-		exit: `
-			parent SET resque:worker:host:7:mail JOB
-			parent DEL resque:worker:host:7:mail
-			parent GET resque:worker:host:7:mail
-			parent SREM resque:workers host:7:mail
-			parent HDEL resque:workers:heartbeat host:7:mail`,
-	},
+	replayResque("resque"),
 	{
 		name: "php-resque, which closes before it forks", queue: "resque:queue:mail", element: `{"class":"InvoiceJob","args":[{}],"id":"5c1f"}`,
 		closeConfirms: true,
@@ -163,22 +146,46 @@ var replayedJobs = []replay{
 		receipt: `thread BRPOP QUEUE 0.01`,
 		exit:    sidekiqSignOff,
 	},
-	{
-		name: "Huey 3", queue: "huey.redis.shop", element: "\x80\x05\x95\x1f\x00\x8c\rhuey.registry\x94\x8c\x07Message\x94.",
-		closeConfirms: true,
-		fetch: `
-			producer LPUSH QUEUE JOB
-			thread BRPOP QUEUE 1`,
-		receipt: `
-			thread HSET huey.results.shop 7e2a9c14 done
-			thread BRPOP QUEUE 0.01`,
-		exit: `thread HSET huey.results.shop 7e2a9c14 done`,
-	},
+	replayHuey("Huey 3", "LPUSH QUEUE JOB", "BRPOP QUEUE 0.01", false),
+}
+
+// replayResque includes the exit of another worker, which says nothing about the job.
+func replayResque(namespace string) replay {
+	fill := strings.NewReplacer("SPACE", namespace).Replace
+	work := fill(`
+		parent SET SPACE:worker:host:7:mail JOB
+		parent DEL SPACE:worker:host:7:mail`)
+	return replay{
+		name: "Resque 3 in " + namespace, queue: namespace + ":queue:mail", element: `{"class":"InvoiceJob","args":[42,"eur"]}`,
+		fetch: fill(`
+			producer SADD SPACE:queues mail
+			producer RPUSH QUEUE JOB
+			parent SADD SPACE:workers host:7:mail
+			parent GET SPACE:pause-all-workers
+			parent LPOP QUEUE
+			other SREM SPACE:workers host:8:mail`),
+		receipt: work + fill(`
+			parent INCRBY SPACE:stat:processed 1
+			parent LPOP QUEUE`),
+		exit: work + fill(`
+			parent GET SPACE:worker:host:7:mail
+			parent SREM SPACE:workers host:7:mail
+			parent HDEL SPACE:workers:heartbeat host:7:mail`),
+	}
+}
+
+// replayHuey has a task without a result, so its worker only asks whether the task is revoked.
+func replayHuey(name, push, pop string, closeConfirms bool) replay {
+	const work = "thread HMGET huey.results.shop r:7e2a9c14 rt:shop.invoice"
+	return replay{
+		name: name, queue: "huey.redis.shop", element: hueyTask, closeConfirms: closeConfirms,
+		fetch: "producer " + push + "\nthread " + pop, receipt: work + "\nthread " + pop, exit: work,
+	}
 }
 
 func replaySidekiqScheduler(set string) replay {
 	return replay{
-		name: "Sidekiq 8's " + set, queue: set, element: sidekiqJob,
+		name: "Sidekiq 8's " + set, queue: set, element: sidekiqJob, script: sidekiqScript,
 		fetch: `
 			producer ZADD QUEUE 1799160000.5 JOB
 			scheduler SCRIPT LOAD LUA
@@ -189,7 +196,7 @@ func replaySidekiqScheduler(set string) replay {
 	}
 }
 
-func replayKombu(name, prefix, queue string) replay {
+func replayKombu(name, prefix, queue, task string) replay {
 	fill := strings.NewReplacer("PREFIX", prefix, "TAG", kombuTag).Replace
 	record := fill(`
 		pooled MULTI
@@ -197,7 +204,7 @@ func replayKombu(name, prefix, queue string) replay {
 		pooled HSET PREFIXunacked TAG JOB
 		pooled EXEC`)
 	return replay{
-		name: name, queue: prefix + queue, element: kombuTask,
+		name: name, queue: prefix + queue, element: task,
 		fetch: fill(`
 			producer LPUSH QUEUE JOB
 			popping BRPOP PREFIXother QUEUE 1`),
@@ -320,7 +327,7 @@ func newReplayer(t *testing.T, r replay, address string, database int) *replayer
 // send runs the lines of a stage, and returns their replies as text.
 func (r *replayer) send(t *testing.T, stage string) (replies string) {
 	t.Helper()
-	values := map[string]string{"QUEUE": r.queue, "JOB": r.element, "LUA": sidekiqScript, "SHA": redis.NewScript(sidekiqScript).Hash()}
+	values := map[string]string{"QUEUE": r.queue, "JOB": r.element, "LUA": r.script, "SHA": redis.NewScript(r.script).Hash()}
 	for line := range strings.Lines(strings.TrimSpace(stage)) {
 		words := strings.Fields(line)
 		if r.conns[words[0]] == nil {

@@ -24,6 +24,5 @@ func TestSidekiqJobsAreProtected(t *testing.T) {
 		require.NoError(t, json.Unmarshal(job, &envelope))
 		require.Equal(t, testload.FindSidekiqID(job), envelope.JID)
 	}
-	_, signsOff := jobs.FindSignOff([]byte(testload.SidekiqProcesses))
-	require.Equal(t, signsOff, true)
+	require.Equal(t, jobs.IsSignOff([]byte(testload.SidekiqProcesses)), true)
 }

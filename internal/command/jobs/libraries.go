@@ -8,6 +8,7 @@ type library struct {
 	fetch   string  // the command, or Script
 	key     string  // a glob pattern
 	fields  []field // the element is a JSON object that has them all; nil accepts any element
+	lacks   field   // the element must not have it, unless it is the zero field
 	receipt Receipt
 	onClose Receipt // replaces receipt if redeliver-on-close names the key; NoJob keeps it
 	// needs limits the row to a pop with these properties, which neither an operator's nor one in a replayed log has.
@@ -26,11 +27,14 @@ type record struct {
 }
 
 var (
-	sidekiqFields = []field{{name: "jid"}, {name: "class"}}
+	sidekiqFields = []field{sidekiqID, {name: "class"}}
+	sidekiqID     = field{name: "jid"}
 	resqueFields  = []field{{name: "class"}, {name: "args"}}
 	// Replies of tasks and of remote control have a delivery tag too, but name no task.
 	celeryFields = []field{{"headers", "task"}, deliveryTag}
-	deliveryTag  = field{"properties", "delivery_tag"}
+	// Protocol 1 has the task's name in the encoded body. But unlike a reply, its task says where to reply.
+	celeryV1Fields = []field{{"properties", "reply_to"}, deliveryTag}
+	deliveryTag    = field{"properties", "delivery_tag"}
 
 	celeryRecord = &record{key: "*", name: deliveryTag}       // its key is a setting, and a tag is a UUID
 	rqRecord     = &record{key: "rq:wip:*", suffixDigits: 32} // RQ 2 appends the ID of the execution
@@ -46,9 +50,13 @@ var libraries = []library{
 	// Resque, whose worker then stores the job under its own name
 	{fetch: "lpop", key: "*resque:*queue:*", fields: resqueFields, needs: ByWriter, receipt: ByCommand},
 	{fetch: "lpop", key: "*resque:*queue:*", fields: resqueFields, receipt: ByClose},
+	// In another namespace, the key and the fields could also be those of Sidekiq, whose workers send no LPOP.
+	{fetch: "lpop", key: "*:queue:*", fields: resqueFields, lacks: sidekiqID, needs: ByWriter, receipt: ByCommand},
+	{fetch: "lpop", key: "*:queue:*", fields: resqueFields, lacks: sidekiqID, receipt: ByClose},
 
 	// Celery
 	{fetch: "brpop", key: "*", isAmbiguous: true, fields: celeryFields, receipt: ByRecord, record: celeryRecord},
+	{fetch: "brpop", key: "*", isAmbiguous: true, fields: celeryV1Fields, receipt: ByRecord, record: celeryRecord},
 
 	// RQ; its Queue.compact, which pops from a temporary list; its worker with --burst; and its Queue.pop_job_id
 	{fetch: "blpop", key: "rq:queue:*", receipt: ByChildRecord, record: rqRecord},
@@ -58,6 +66,10 @@ var libraries = []library{
 
 	// Huey, whose worker then asks whether the task is revoked
 	{fetch: "brpop", key: "huey.redis.*", receipt: ByCommand, onClose: ByWindow},
+	{fetch: "bzpopmin", key: "huey.redis.*", receipt: ByCommand, onClose: ByWindow},
+	// An operator's pop looks like that of a worker with blocking=False.
+	{fetch: "rpop", key: "huey.redis.*", receipt: ByClose, onClose: ByWindow},
+	{fetch: "zpopmin", key: "huey.redis.*", receipt: ByClose, onClose: ByWindow},
 }
 
 // records has each record of the table once.

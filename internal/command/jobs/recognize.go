@@ -72,10 +72,10 @@ func (s *Settings) Classify(fetch string, key []byte, byWriter bool) (p Pop) {
 	return p
 }
 
-// Recognize judges what a pop has taken. element is nil unless the pop was for a single element. The time is linear in
-// the element's length, and no memory is allocated.
+// Recognize judges what a pop has taken. element is nil unless the pop was for a single element of a list, or a
+// script's for one member. The time is linear in the element's length, and no memory is allocated.
 func Recognize(p Pop, fetch string, key, element []byte) Job {
-	if p&MayBeKnown != 0 && element != nil {
+	if p&MayBeKnown != 0 {
 		if job, hasRow := recognizeKnown(p, fetch, key, element); hasRow {
 			return job
 		}
@@ -93,7 +93,7 @@ func recognizeKnown(p Pop, fetch string, key, element []byte) (_ Job, hasRow boo
 	e := envelope{text: element}
 	for i := range libraries {
 		l := &libraries[i]
-		if !l.fetches(fetch, key) || p&l.needs != l.needs || !e.hasAll(l.fields) {
+		if !l.fetches(fetch, key) || p&l.needs != l.needs || !l.accepts(&e) {
 			continue
 		}
 		job := Job{Receipt: l.receipt}
@@ -110,6 +110,13 @@ func recognizeKnown(p Pop, fetch string, key, element []byte) (_ Job, hasRow boo
 
 func (l *library) fetches(fetch string, key []byte) bool {
 	return l.fetch == fetch && matches(l.key, key)
+}
+
+func (l *library) accepts(e *envelope) bool {
+	if l.record != nil && e.text == nil { // a record names one element
+		return false
+	}
+	return e.hasAll(l.fields) && (l.lacks == field{} || e.find(l.lacks) == nil)
 }
 
 func (r *record) hashName(name []byte) Name { return Name(xxh3.HashSeed(name, xxh3.HashString(r.key))) }

@@ -38,12 +38,17 @@ func TestRecognize(t *testing.T) {
 		{Script, "retry", sidekiqJob, always(BySignOff)},
 		{"lpop", "resque:queue:mail", resqueJob, always(ByCommand)},
 		{"brpop", "anything\x06\x163", celeryTask, always(ByRecord)},
+		{"lpop", "shop:queue:mail", resqueJob, always(ByCommand)},
+		{"brpop", "celery", `{"headers":{},"properties":{"reply_to":"","delivery_tag":"d9"}}`, always(ByRecord)},
 		{"brpop", "queue:named", celeryTask, always(ByRecord)},
 		{"blpop", "rq:queue:default", "a:b", always(ByChildRecord)},
 		{"lpop", "rq:queue:default", "id", [...]Receipt{ByClose, ByClose, ByChildRecord}},
 		{"brpop", "huey.redis.app", "\x80\x05", [...]Receipt{ByCommand, ByCommand, ByWindow}},
 
 		{"rpop", "queue:default", sidekiqJob, other},
+		{"lpop", "app:queue:default", sidekiqJob, other},
+		{"lpop", "app:queue:coupons", `{"id":7,"amount":5}`, other},
+		{"bzpopmin", "huey.wake.app", "1", other},
 		{"rpop", "celery", celeryTask, other},
 		{"brpop", "jobs", sidekiqJob, other},
 		{Script, "schedules", sidekiqJob, other},
@@ -69,6 +74,10 @@ func TestRecognize(t *testing.T) {
 		}
 	}
 	require.Equal(t, judge(Settings{}, "lpop", "resque:queue:mail", resqueJob, false).Receipt, ByClose)
+}
+
+func TestPopWithACountTakesNoJobOfRQ(t *testing.T) {
+	require.Equal(t, Recognize(MayBeKnown|AfterHeartbeat, "lpop", []byte("rq:queue:default"), nil), Job{})
 }
 
 func TestTruncatedEnvelopeIsNoJob(t *testing.T) {

@@ -52,6 +52,8 @@ end
 	kombuBody   = `{"body": "W1s0Ml0sIHt9LCB7fV0=", "content-encoding": "utf-8", "content-type": "application/json", `
 	kombuTask   = kombuBody + `"headers": {"lang": "py", "task": "shop.invoice", "id": "0b6e1c52", "eta": null}, ` + kombuProperties
 	kombuResult = kombuBody + `"headers": {}, ` + kombuProperties
+	kombuTaskV1 = kombuBody + `"headers": {}, "properties": {"correlation_id": "0b6e1c52", "reply_to": "5e1f0b6e", ` +
+		`"delivery_tag": "` + kombuTag + `"}}`
 
 	hueyTask = "\x80\x05\x95\x1f\x00\x8c\rhuey.registry\x94\x8c\x07Message\x94."
 
@@ -99,6 +101,7 @@ var replayedJobs = []replay{
 	replaySidekiqScheduler("retry"),
 	replayKombu("kombu 5.6", "", "celery", kombuTask),
 	replayKombu("kombu 5.6 with a prefix and a priority", "shop:", "reports\x06\x163", kombuTask),
+	replayKombu("Celery's task protocol 1", "", "celery", kombuTaskV1),
 	{
 		name: "RQ 2", queue: rqQueue, element: "order-7",
 		fetch: rqEnqueue + `
@@ -126,6 +129,7 @@ var replayedJobs = []replay{
 		exit: `application LPOP QUEUE`,
 	},
 	replayResque("resque"),
+	replayResque("shop"),
 	{
 		name: "php-resque, which closes before it forks", queue: "resque:queue:mail", element: `{"class":"InvoiceJob","args":[{}],"id":"5c1f"}`,
 		closeConfirms: true,
@@ -147,6 +151,9 @@ var replayedJobs = []replay{
 		exit:    sidekiqSignOff,
 	},
 	replayHuey("Huey 3", "LPUSH QUEUE JOB", "BRPOP QUEUE 0.01", false),
+	replayHuey("Huey 3 with priorities", "ZADD QUEUE 0 JOB", "BZPOPMIN QUEUE 0.01", false),
+	replayHuey("Huey 3 with blocking=False", "LPUSH QUEUE JOB", "RPOP QUEUE", true),
+	replayHuey("Huey 3 with priorities and blocking=False", "ZADD QUEUE 0 JOB", "ZPOPMIN QUEUE 1", true),
 }
 
 // replayResque includes the exit of another worker, which says nothing about the job.
@@ -224,6 +231,7 @@ var replayedTokens = []replay{
 	replayToken("a semaphore's token", "celery_slots", "1", "BRPOP QUEUE 1"),
 	replayToken("a result of Celery's rpc backend", "5e1f0b6e-7a43-3d0e-9c11-52f6a8d3e7b4", kombuResult, "BRPOP QUEUE 1"),
 	replayToken("a job that an operator removes", "queue:default", sidekiqJob, "RPOP QUEUE"),
+	replayToken("a job that an operator removes from a namespace", "shop:queue:default", sidekiqJob, "LPOP QUEUE"),
 }
 
 func replayToken(name, key, element, pop string) replay {

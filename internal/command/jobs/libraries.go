@@ -1,7 +1,9 @@
 package jobs
 
-// Script stands for the command of a script that has only removed one member of a sorted set, and has replied with it.
+// Script stands for the command of a script that has only removed members of a sorted set, and has replied with them.
 const Script = "script"
+
+const hueySchedule = "huey.schedule.*"
 
 // library describes one way in which a library's workers fetch their jobs.
 type library struct {
@@ -70,6 +72,8 @@ var libraries = []library{
 	// An operator's pop looks like that of a worker with blocking=False.
 	{fetch: "rpop", key: "huey.redis.*", receipt: ByClose, onClose: ByWindow},
 	{fetch: "zpopmin", key: "huey.redis.*", receipt: ByClose, onClose: ByWindow},
+	// Its scheduler then pushes each task.
+	{fetch: Script, key: hueySchedule, receipt: ByCommand, onClose: ByWindow},
 }
 
 // records has each record of the table once.

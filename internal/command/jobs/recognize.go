@@ -144,6 +144,10 @@ func (r *record) cutSuffix(member []byte) (name []byte, ok bool) {
 	return member[:colon], len(bytes.TrimLeft(member[colon+1:], "0123456789abcdef")) == 0
 }
 
+// IsTakenInRanges reports whether a library's script takes a range of jobs from the key. Other scripts remove ranges
+// only to trim a key, and must not pay for reading them.
+func IsTakenInRanges(key []byte) bool { return matches(hueySchedule, key) }
+
 // IsSignOff reports whether an SREM on the key is that of a process of Sidekiq which exits in order.
 func IsSignOff(key []byte) bool {
 	return string(key) == "processes" || bytes.HasSuffix(key, []byte(":processes"))

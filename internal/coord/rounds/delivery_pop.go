@@ -106,17 +106,21 @@ func recognizePop(cmd *command.Command, db kv.DB, key []byte, a *command.Args, e
 	return &jobEffects{job: job, db: db, expiry: expiry, undos: undos}
 }
 
-// recognizeRemoval returns nil unless t's script has only removed a job, and has replied with it.
+// recognizeRemoval returns nil unless t's script has only removed jobs, and has replied with them.
 func (t *Txn) recognizeRemoval(pop jobs.Pop, reply *command.Reply) *jobEffects {
-	if !t.undo.Returns(reply) || len(t.Keys) != 1 || len(t.FlushedDBs) > 0 {
+	if len(t.undos) == 0 || len(t.Keys) != 1 || len(t.FlushedDBs) > 0 || !command.ListsMembers(reply, t.undos) {
 		return nil
 	}
 	h := t.Keys[0]
-	job := jobs.Recognize(pop, jobs.Script, h.Key, reply.Bytes)
+	var element []byte
+	if reply.Kind == command.Bulk {
+		element = reply.Bytes
+	}
+	job := jobs.Recognize(pop, jobs.Script, h.Key, element)
 	if job.Receipt == jobs.NoJob {
 		return nil
 	}
-	return &jobEffects{job: job, db: h.DB, expiry: h.Record.Found.Expiry, undos: []command.Undo{t.undo}}
+	return &jobEffects{job: job, db: h.DB, expiry: h.Record.Found.Expiry, undos: t.undos}
 }
 
 // addDeliveries adds to o's group what its requests, which are written with version v, have done with jobs.

@@ -55,7 +55,12 @@ end
 	kombuTaskV1 = kombuBody + `"headers": {}, "properties": {"correlation_id": "0b6e1c52", "reply_to": "5e1f0b6e", ` +
 		`"delivery_tag": "` + kombuTag + `"}}`
 
-	hueyTask = "\x80\x05\x95\x1f\x00\x8c\rhuey.registry\x94\x8c\x07Message\x94."
+	hueyTask   = "\x80\x05\x95\x1f\x00\x8c\rhuey.registry\x94\x8c\x07Message\x94."
+	hueyScript = `local unix_ts = tonumber(ARGV[1])
+local res = redis.call('zrangebyscore', KEYS[1], '-inf', unix_ts)
+if #res and redis.call('zremrangebyscore', KEYS[1], '-inf', unix_ts) == #res then
+    return res
+end`
 
 	rqExecution = "93d05b7e6f214f35a1c860bd7e2a9c14"
 	rqEnqueue   = `
@@ -154,6 +159,17 @@ var replayedJobs = []replay{
 	replayHuey("Huey 3 with priorities", "ZADD QUEUE 0 JOB", "BZPOPMIN QUEUE 0.01", false),
 	replayHuey("Huey 3 with blocking=False", "LPUSH QUEUE JOB", "RPOP QUEUE", true),
 	replayHuey("Huey 3 with priorities and blocking=False", "ZADD QUEUE 0 JOB", "ZPOPMIN QUEUE 1", true),
+	{
+		name: "Huey 3's scheduler", queue: "huey.schedule.shop", element: hueyTask, script: hueyScript,
+		fetch: `
+			producer ZADD QUEUE 1799160000.5 JOB
+			scheduler SCRIPT LOAD LUA
+			scheduler EVALSHA SHA 1 QUEUE 1799160001`,
+		receipt: `
+			scheduler LPUSH huey.redis.shop JOB
+			scheduler EVALSHA SHA 1 QUEUE 1799160002`,
+		exit: `scheduler LPUSH huey.redis.shop JOB`,
+	},
 }
 
 // replayResque includes the exit of another worker, which says nothing about the job.

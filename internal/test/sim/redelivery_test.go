@@ -111,6 +111,35 @@ func TestScheduledJobFollowsSwap(t *testing.T) {
 	s.expect("1", s.requestIn(1, "zcount z 1.5 1.5"))
 }
 
+// The script is that of Huey's scheduler. The larger set has pages.
+func TestScheduledJobsReturnTogether(t *testing.T) {
+	const key = "huey.schedule.a"
+	const script = "eval " + key + " : local due = redis.call('zrangebyscore', KEYS[1], '-inf', 2) " +
+		"redis.call('zremrangebyscore', KEYS[1], '-inf', 2) "
+	for _, c := range []struct {
+		end           string
+		due, returned int
+	}{
+		{"return due", 0, 0}, {"return due", 2, 2}, {"return due", 3000, 3000},
+		{"return #due", 2, 0}, {"return due[1]", 2, 0}, {"redis.call('zadd', KEYS[1], 9, 'later') return due", 2, 0},
+	} {
+		s := newJobHarness(t, nil)
+		add := "zadd " + key + " 3 later"
+		for i := range c.due {
+			add += fmt.Sprint(" 1.5 job", i)
+		}
+		s.want(fmt.Sprint(c.due+1), add)
+		s.crash(false) // the script must fetch the pages
+		s.sendPop(script + c.end)
+		s.Pass(1000)
+		s.want("1", "zcard "+key)
+		require.Equal(t, s.Router.Jobs().InDelivery, int64(c.returned))
+		s.crash(false)
+		s.Pass(3000)
+		s.want(fmt.Sprint(c.returned), "zcount "+key+" 1.5 1.5")
+	}
+}
+
 func TestKeyOfAnotherTypeDropsJob(t *testing.T) {
 	s := newJobHarness(t, nil)
 	logged := false

@@ -153,6 +153,10 @@ func (c *Work) endReturn(r *Request, k fault.Kind) {
 	case k == fault.OK && r.Reply.Kind == command.OK:
 		s.Counts.SetAside += d.elements
 		c.Event(step.Event{Kind: step.EventJobSetAside, DB: d.db, N: d.elements})
+	case k == fault.OK && r.Reply.Text == command.ErrWrongType && !d.setsAside: // only the dead key can keep the job
+		d.setsAside = true
+		c.postponeReturn(d)
+		return
 	case k == fault.OK && r.Reply.Text == command.ErrWrongType:
 		s.Counts.Dropped += d.elements
 		c.Event(step.Event{Kind: step.EventJobDropped, DB: r.DB, Partition: r.Partition, N: d.elements})

@@ -140,14 +140,33 @@ func TestScheduledJobsReturnTogether(t *testing.T) {
 	}
 }
 
-func TestKeyOfAnotherTypeDropsJob(t *testing.T) {
+func TestKeyOfAnotherTypeSetsJobAside(t *testing.T) {
+	for _, crashes := range []bool{false, true} {
+		s := newJobHarness(t, nil)
+		s.want("1", "rpush q a")
+		p := s.pop("a", "lpop q")
+		s.want("OK", "set q text")
+		if crashes {
+			s.crash(false)
+		} else {
+			s.tell(step.InClientClosed, p)
+		}
+		s.Pass(1000)
+		require.Equal(t, s.Router.Jobs(), step.JobCounts{SetAside: 1})
+		s.crash(false)
+		s.want("[text [a] 1]", "get q", "lrange ds:dead:q 0 -1", "sismember ds:dead q")
+	}
+}
+
+func TestJobIsDroppedIfItsDeadKeyHasAnotherTypeToo(t *testing.T) {
 	s := newJobHarness(t, nil)
 	logged := false
 	s.OnEvent = func(e step.Event) { logged = logged || e.Kind == step.EventJobDropped }
 	s.want("1", "rpush q a")
 	p := s.pop("a", "lpop q")
-	s.want("OK", "set q text")
+	s.want("[OK OK]", "set q text", "set ds:dead:q text")
 	s.tell(step.InClientClosed, p)
+	s.Pass(1000)
 	require.Equal(t, s.Router.Jobs(), step.JobCounts{Dropped: 1})
 	require.Equal(t, logged, true)
 }

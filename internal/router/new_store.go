@@ -17,14 +17,16 @@ const newStorePoll = 20 * time.Millisecond
 // guardNewStore withholds the data of a port that has yet to start, unless the journal shows that the store is not new.
 func (r *Router) guardNewStore(port *respserver.Server) {
 	stored := port.CheckArchive()
-	if r.cfg.Archive == "" || stored.IsAccepted(r.cfg.Archive) {
+	if !port.StartsDuringRestore() && (r.cfg.Archive == "" || stored.IsAccepted(r.cfg.Archive)) {
 		return
 	}
 	r.mu.Lock()
 	r.newStore = health.NewStore{Location: r.cfg.Archive, IsSuspect: r.mu.isNewJournal || stored != nil && stored.Newest == 0}
 	r.mu.Unlock()
 	r.observeKeys(&r.newStore)
-	port.ExpectArchive(r.cfg.Archive, "")
+	if r.cfg.Archive != "" {
+		port.ExpectArchive(r.cfg.Archive, "")
+	}
 	port.ReviewNewStore(r.newStore)
 }
 

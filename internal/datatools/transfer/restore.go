@@ -80,7 +80,9 @@ func RestoreFrom(ctx context.Context, a Address, from Source, p Policy, o Option
 		r.result.Indexes = int64(len(r.indexes))
 		return r.result, nil
 	}
-	defer announceRestore(ctx, a)()
+	if err := r.announce(ctx, resp.RestoreName); err != nil {
+		return Restored{}, fmt.Errorf("%w. Nothing was restored", err)
+	}
 	if err := r.withConn(ctx, r.loadLibraries); err != nil {
 		return Restored{}, fmt.Errorf("%w. No key was restored", err)
 	}
@@ -91,6 +93,10 @@ func RestoreFrom(ctx context.Context, a Address, from Source, p Policy, o Option
 		if err := r.withConn(ctx, r.writeIndexes); err != nil {
 			return Restored{}, fmt.Errorf("all keys were restored, but %w", err)
 		}
+	}
+	if err := r.announce(ctx, resp.RestoredName); err != nil {
+		return Restored{}, fmt.Errorf("all keys were restored, but a new store does not serve them yet: %w. %s",
+			err, r.adviseRetry())
 	}
 	if r.in.droppedPairs && !r.SkipUnsupported {
 		o.omit("the streams lack the IDs of their idempotent producers (IDMP), because the store has no XCFGSET: a repeated message is added again")
@@ -104,20 +110,13 @@ func RestoreFrom(ctx context.Context, a Address, from Source, p Policy, o Option
 	return r.result, nil
 }
 
-// announceRestore keeps a new store from serving a part of the keys, until end is called. Any other store answers
-// DBSIZE, and needs no connection for this.
-func announceRestore(ctx context.Context, a Address) (end func()) {
-	c, err := dial(ctx, a)
-	if err != nil {
-		return func() {} // the restore reports that
-	}
-	end = func() { _ = c.Close() }
-	_, _ = c.Ask("CLIENT", "SETNAME", resp.RestoreName)
-	if _, err := c.Ask("DBSIZE"); !hasErrorPrefix(err, "LOADING") {
-		end()
-		return func() {}
-	}
-	return end
+// announce tells a new store of the beginning or the end of the restore, so that it serves no part of the keys. It
+// ignores an error reply: a new store refuses the writes too of a user who may not name a connection.
+func (r *restoration) announce(ctx context.Context, name string) error {
+	return r.withConn(ctx, func(c *respclient.Conn) error {
+		_, err := c.Ask("CLIENT", "SETNAME", name)
+		return err
+	})
 }
 
 // withConn calls f with a connection, and again with a new one after a failover.

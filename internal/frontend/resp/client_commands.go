@@ -13,8 +13,9 @@ import (
 // clientHandler implements the CLIENT subcommands, except for those of pauseHandler and
 // trackingHandler.
 type clientHandler struct {
-	auth    *authenticator
-	clients *clientDirectory
+	newStore NewStoreHost
+	auth     *authenticator
+	clients  *clientDirectory
 }
 
 func (h *clientHandler) id(c *call) {
@@ -33,6 +34,9 @@ func (h *clientHandler) setName(c *call) {
 	if !isValidName(c.argv[2]) {
 		c.fail(errClientName)
 		return
+	}
+	if c.client.marksRestore(c.cmd, c.argv) {
+		h.newStore.RecordRestore(string(c.argv[2]) == RestoreName)
 	}
 	replyToName(c, &c.client.Name, c.argv[2])
 }

@@ -30,6 +30,9 @@ const maxUncommittedBytes = 1 << 20
 // required reports whether the reply of c must wait for a commit.
 func (b *commitBarrier) required(c *call) bool {
 	cmd := c.cmd
+	if b.client.marksRestore(cmd, c.argv) { // otherwise a crash could keep the first keys, and lose the mark
+		return b.host.Durable()
+	}
 	if cmd.exec && b.tx.open && !b.tx.failed {
 		return slices.ContainsFunc(b.tx.commands, func(it queuedCommand) bool { return b.commits(it.cmd) })
 	}

@@ -39,7 +39,7 @@ func (h *handlers) init(host Host, c *call, messages *messageWriter, checks chec
 	h.auth = authenticator{host: host, client: client, clients: &h.clients, tx: tx}
 
 	h.acl = aclHandler{host: host, auth: &h.auth, clients: &h.clients}
-	h.client = clientHandler{auth: &h.auth, clients: &h.clients}
+	h.client = clientHandler{newStore: host, auth: &h.auth, clients: &h.clients}
 	h.cluster = clusterHandler{host: host}
 	h.config = configHandler{host: host}
 	h.connection = connectionHandler{host: host, auth: &h.auth, tracking: &h.tracking, tx: tx}

@@ -14,10 +14,19 @@ import (
 type NewStoreHost interface {
 	// NewStoreRefusal returns the error for a command on data, or "" if the store has just begun to serve.
 	NewStoreRefusal() string
+	// RecordRestore stores whether a restore is unfinished, unless the store has just begun to serve.
+	RecordRestore(isUnfinished bool)
 }
 
-// RestoreName is the name of a connection that dsctl keeps open while it restores a new store.
-const RestoreName = "dsctl-restore"
+// dsctl gives a connection these names before the first write of a restore, and after the last. A command for that
+// purpose would need a further permission.
+const RestoreName, RestoredName = "dsctl-restore", "dsctl-restored"
+
+// marksRestore reports whether a command tells a new store of the beginning or the end of a restore.
+func (c *clientState) marksRestore(cmd *commandSpec, argv [][]byte) bool {
+	return c.checks&CheckNewStore != 0 && cmd.name == "client|setname" && len(argv) == 3 &&
+		(string(argv[2]) == RestoreName || string(argv[2]) == RestoredName)
+}
 
 var dumpCommands = []string{"save", "bgsave", "sync"}
 
@@ -35,11 +44,12 @@ func (p *prechecker) isWithheld(cmd *commandSpec, argv [][]byte) bool {
 }
 
 // awaitsArchiveCheck reports whether the command waits. A question for the role does, because some clients keep the
-// answer. Call it only with CheckNewStoreWait.
+// answer. So does a restore, which concerns only a store that turns out to be new.
+// Call it only with CheckNewStoreWait.
 func (p *prechecker) awaitsArchiveCheck(cmd *commandSpec, argv [][]byte) bool {
 	if cmd == nil || !p.client.authenticated {
 		return false
 	}
 	asksRole := cmd.name == "info" || cmd.name == "role"
-	return p.isWithheld(cmd, argv) || asksRole && p.client.seesNewStore()
+	return p.isWithheld(cmd, argv) || asksRole && p.client.seesNewStore() || p.client.marksRestore(cmd, argv)
 }

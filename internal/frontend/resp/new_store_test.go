@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -40,5 +41,24 @@ func TestNewStoreIsNoMaster(t *testing.T) {
 		r.setRole(status.Primary, CheckNewStore|CheckNewStoreWait)
 		r.callLines(line)
 		require.Equal(t, r.s.State().Paused, true)
+	}
+}
+
+func TestOnlyANewStoreCommitsTheMarksOfARestore(t *testing.T) {
+	for name, want := range map[string]string{RestoreName: "[true]", RestoredName: "[false]"} {
+		line := "CLIENT SETNAME " + name
+		r := newRig(nil)
+		r.host.durable = true
+		require.Equal(t, r.callLines(line), "+OK")
+		r.setRole(status.Primary, CheckNewStore|CheckNewStoreWait)
+		require.Equal(t, r.callLines(line), "")
+		require.Equal(t, len(r.host.restores)+r.host.commits, 0)
+
+		r = newRig(nil)
+		r.host.durable = true
+		r.setRole(status.Primary, CheckNewStore)
+		require.Equal(t, r.callLines("CLIENT SETNAME app | "+line), "+OK")
+		require.Equal(t, fmt.Sprint(r.host.restores), want)
+		require.Equal(t, r.host.commits, 1)
 	}
 }

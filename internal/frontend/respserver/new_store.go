@@ -9,12 +9,23 @@ import (
 	"github.com/distributedstorage/ds/internal/ops/health"
 )
 
+// restoreRow is the Change.Name of a row that exists from the beginning of a new store's restore to its end. No setting
+// has this name.
+const restoreRow = "restore-unfinished"
+
 // newStoreGuard withholds the data of a store that may be new. Once the store serves data, it does so until it stops.
 type newStoreGuard struct {
 	verdict atomic.Pointer[health.NewStoreVerdict] // nil while the store serves data
 
-	reviewing sync.Mutex // taken before the locks of the archive and of the pause
-	facts     health.NewStore
+	reviewing   sync.Mutex // taken before the locks of the archive, the storeWriter and the pause
+	facts       health.NewStore
+	wasReviewed bool
+	isRestoring bool // restoreRow exists
+}
+
+// StartsDuringRestore reports whether an earlier router has left the restore of a new store unfinished.
+func (s *Server) StartsDuringRestore() bool {
+	return slices.ContainsFunc(s.cfg.Changed, func(c Change) bool { return c.Name == restoreRow })
 }
 
 // ReviewNewStore applies the verdict on the facts, to which it adds those that the port knows. The first call must
@@ -23,10 +34,13 @@ func (s *Server) ReviewNewStore(facts health.NewStore) {
 	g := &s.newStore
 	g.reviewing.Lock()
 	defer g.reviewing.Unlock()
-	isFirst := g.facts.Location == ""
-	if g.facts = facts; isFirst || g.verdict.Load() != nil {
-		s.judgeNewStoreLocked()
+	if !g.wasReviewed {
+		g.wasReviewed, g.isRestoring = true, s.StartsDuringRestore()
+	} else if g.verdict.Load() == nil {
+		return
 	}
+	g.facts = facts
+	s.judgeNewStoreLocked()
 }
 
 func (s *Server) judgeNewStoreLocked() {
@@ -34,9 +48,12 @@ func (s *Server) judgeNewStoreLocked() {
 	facts := g.facts
 	facts.Archive, facts.Role = s.CheckArchive(), health.NameRole(s.Role())
 	facts.HasKeys = facts.HasKeys || s.CountChanges().Writes > 0
-	facts.Restoring = facts.HasKeys && slices.ContainsFunc(s.connections(), s.isRestore)
+	facts.Restoring = g.isRestoring
 
 	verdict := facts.Judge()
+	if verdict.Serves() { // clients will rely on the data, so a later start must not withhold it
+		s.setRestoringLocked(false)
+	}
 	if verdict == s.CheckNewStore() {
 		return
 	}
@@ -69,17 +86,22 @@ func (h *host) NewStoreRefusal() string {
 	return ""
 }
 
-func (s *Server) isRestore(c *Conn) bool { return c.describe(s.unixSeconds()).Name == resp.RestoreName }
-
-// endRestore follows the close of each connection. It judges at once, so that the command after a restore runs.
-func (s *Server) endRestore(c *Conn) {
-	g := &s.newStore
-	if g.verdict.Load() == nil || !s.isRestore(c) {
-		return
-	}
-	g.reviewing.Lock()
-	defer g.reviewing.Unlock()
-	if g.verdict.Load() != nil {
+// RecordRestore implements resp.Host. It judges at once, so that the command after a restore runs.
+func (h *host) RecordRestore(isUnfinished bool) {
+	s := h.server()
+	s.newStore.reviewing.Lock()
+	defer s.newStore.reviewing.Unlock()
+	if s.newStore.verdict.Load() != nil {
+		s.setRestoringLocked(isUnfinished)
 		s.judgeNewStoreLocked()
 	}
+}
+
+func (s *Server) setRestoringLocked(isRestoring bool) {
+	if isRestoring {
+		s.store.saveChange(Change{Name: restoreRow, To: "yes"})
+	} else if s.newStore.isRestoring {
+		s.store.deleteRow(restoreRow)
+	}
+	s.newStore.isRestoring = isRestoring
 }

@@ -15,7 +15,7 @@ type NewStore struct {
 	Role     Role
 
 	HasKeys   bool  // it is known to have a key, or to have had one
-	Restoring bool  // dsctl has yet to finish a restore
+	Restoring bool  // dsctl has begun a restore, and none has finished
 	Unready   error // see Verdict.Unready; the servers that are missing may have keys
 	// IsSuspect means that the journal is new, or that its archive had no restore point at the previous run either.
 	IsSuspect bool
@@ -47,11 +47,13 @@ func (n *NewStore) Judge() NewStoreVerdict {
 		return NewStoreVerdict{Problem: Problem{CodeNewStore, Failing, say, about}}
 	}
 	switch {
-	case a == nil, n.Role != RolePrimary, a.IsAccepted(n.Location):
+	case a == nil, n.Role != RolePrimary:
 		return NewStoreVerdict{}
-	case n.HasKeys && n.Restoring:
-		return refuse("This new store is being restored", "It serves data once dsctl has finished.")
-	case n.HasKeys:
+	case n.Restoring:
+		return refuse("This new store is being restored",
+			`It serves data once "dsctl restore" has finished. If that was interrupted, run it again with --missing. `+
+				`To serve only the keys that have arrived, run "dsctl archive stop".`)
+	case n.HasKeys, a.IsAccepted(n.Location):
 		return NewStoreVerdict{}
 	case n.Unready == nil && strings.Contains(a.Error, ForeignArchive):
 		return refuse("This store is new, but its archive has the data of another store",

@@ -19,6 +19,7 @@ import (
 const (
 	foreignRefusal   = "LOADING This store is new, but its archive has the data of another store"
 	uncheckedRefusal = "LOADING This store has yet to check its archive"
+	restoringRefusal = "LOADING This new store is being restored"
 	containerCheck   = "/healthz?exclude=quorum&exclude=certificate&exclude=standby"
 )
 
@@ -189,6 +190,50 @@ func TestNewStoreServesNoPartOfARestore(t *testing.T) {
 	})
 	require.NoError(t, restore.Wait())
 	require.Equal(t, served, keys)
+}
+
+func TestNewStoreServesNoPartOfAnInterruptedRestore(t *testing.T) {
+	t.Parallel()
+	location := t.TempDir()
+	lost := startPrimary(t, location, nil)
+	require.NoError(t, lost.db.RPush(t.Context(), "queue", "a", "b").Err())
+	require.NoError(t, lost.db.RPush(t.Context(), "x", "a").Err())
+	lost.setArchived("second")
+	lost.process.Close()
+	for name, goOn := range map[string]func(*site){
+		"run again": func(s *site) {
+			status, out := s.dsctl("restore --take-over --missing " + location)
+			if status != 0 && status != 3 { // 3 lists the other queue, if it has arrived
+				s.t.Fatal(out)
+			}
+			require.Equal(s.t, s.db.DBSize(s.t.Context()).Val(), 4)
+		},
+		"give up": func(s *site) {
+			at := slices.Index(s.process.Args, "--archive")
+			s.process.Args = slices.Delete(s.process.Args, at, at+2)
+			s.restart()
+			s.awaitRefusal(restoringRefusal)
+			s.expect(0, "", "archive stop")
+			s.awaitKey("first")
+			s.process.Args = append(s.process.Args, "--archive", s.t.TempDir())
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := startSite(t, location, nil)
+			s.awaitRefusal(foreignRefusal)
+			// The restore writes the strings, and then fails at the list "x".
+			require.NoError(t, s.db.Do(t.Context(), "ACL", "SETUSER", "half", "on", ">word", "+@all", "~[^x]*").Err())
+			s.expect(2, "the restore is incomplete", "--user half --password word restore "+location)
+			s.awaitRefusal(restoringRefusal)
+			s.process.Kill()
+			s.start()
+			s.awaitRefusal(restoringRefusal)
+
+			goOn(s)
+			s.restart()
+			s.awaitKey("first")
+		})
+	}
 }
 
 func TestOnlyAFirstStartNeedsTheBucket(t *testing.T) {

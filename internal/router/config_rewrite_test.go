@@ -84,9 +84,11 @@ func TestChangeAfterRewriteSurvivesRestart(t *testing.T) {
 		r.send("second", "CONFIG REWRITE", "CONFIG SET timeout 600 requirepass third")
 		r.expectFile("timeout 500\nrequirepass second\n")
 		r.restart()
-		r.expect("third", "CONFIG GET timeout requirepass", "map[requirepass:third timeout:600]")
+		r.expect("third", "CONFIG GET timeout", "map[timeout:600]")
 
 		r.send("third", "CONFIG REWRITE", "CONFIG SET timeout 400", "CONFIG REWRITE")
+		r.restart()
+		r.send("third", "CONFIG SET requirepass third", "CONFIG REWRITE") // the journal has only its hash
 		r.expectFile("timeout 400\nrequirepass third\n")
 	}
 }
@@ -129,4 +131,23 @@ func TestRewriteFailsWithoutAFile(t *testing.T) {
 	r.expect("", "CONFIG REWRITE", "no such file or directory. CONFIG SET has already stored each change")
 	r.Router = startReal(t, testConfig(vfs.NewMem()))
 	r.expect("", "CONFIG REWRITE", "ERR The server is running without a config file. CONFIG SET has already stored")
+}
+
+func TestJournalHasNoPassword(t *testing.T) {
+	r := startConfigured(t, "requirepass hunter1\n")
+	r.send("hunter1", "CONFIG SET requirepass hunter2")
+	r.send("hunter2", "CONFIG REWRITE", "CONFIG SET requirepass hunter3")
+	for range 2 {
+		rows, err := r.currentJournal().Settings()
+		require.NoError(t, err)
+		for name, row := range rows {
+			if strings.Contains(row, "hunter") {
+				t.Errorf("the row %s is %q", name, row)
+			}
+		}
+		r.restart()
+		r.expect("hunter3", "PING", "PONG")
+		r.expect("hunter2", "PING", "WRONGPASS")
+		require.Equal(t, strings.Join(r.front.port.Load().ChangedSettings(), " "), "requirepass")
+	}
 }

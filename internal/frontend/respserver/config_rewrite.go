@@ -54,14 +54,13 @@ func (t *settings) rewriteFile() (omitted []string, err error) {
 }
 
 // rebaseLocked records the value that the next start gives a parameter. The stored change is kept, so it still
-// applies if a deployment restores the earlier file. The stored users have a checksum of the password, and must
-// agree with its change.
+// applies if a deployment restores the earlier file. The stored users have a checksum of the configured password,
+// which must follow the file.
 func (t *settings) rebaseLocked(p *parameter, atStart string) {
 	p.atStart = atStart
-	if p.Config != "requirepass" {
+	if p.Config != passwordSetting {
 		return
 	}
-	t.change(Change{p.Config, atStart, atStart})
 	t.users.withUsers(func(us *acl.Users) {
 		t.users.mu.password = checksum(atStart)
 		us.Changes++

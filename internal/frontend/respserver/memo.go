@@ -58,7 +58,7 @@ func (s *Server) buildMemoHead() memoHead {
 		switch {
 		case c.Name == usersRow && !strings.HasPrefix(c.To, fileCopyMark):
 			head.Others[c.Name] = checksum(c.To)[:memoSumDigits]
-		case c.To == c.From, c.Name == "requirepass": // undone, or a part of the users
+		case c.To == c.From, c.Name == passwordSetting: // undone, or a part of the users
 		case c.Name == jsonCommandsRow:
 			head.JSONCommands = c.To
 		case s.settings.isChangeable(c.Name):

@@ -9,7 +9,7 @@ import (
 // OverrideStoredPassword edits the rows of Store.SaveSetting, so that the next start gives the default user
 // the configured password. It is for rows that may be outdated. The other users stay.
 func OverrideStoredPassword(rows map[string]string) {
-	delete(rows, "requirepass")
+	delete(rows, passwordSetting)
 	from, users, found := strings.Cut(rows[usersRow], "\x00")
 	if found {
 		noPassword := checksum("")

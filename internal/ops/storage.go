@@ -1,6 +1,9 @@
 package ops
 
 import (
+	"maps"
+	"slices"
+
 	"go.uber.org/zap"
 
 	"github.com/distributedstorage/ds/internal/ops/health"
@@ -21,4 +24,13 @@ func CheckStorage(dir string, log *zap.Logger) []health.Problem {
 	warning := kind.Describe(dir)
 	log.Warn("the data directory is temporary", zap.String("why", warning.About))
 	return []health.Problem{warning}
+}
+
+// ReportServerStorage adds a warning for each temporary kind of data directory, given a bit set of servers for each.
+func ReportServerStorage(rep *health.Report, servers map[hostfs.Lifetime]uint64) {
+	for _, lifetime := range slices.Sorted(maps.Keys(servers)) {
+		if kind, isTemporary := temporaryStorage[lifetime]; isTemporary {
+			rep.AddWarning(kind.DescribeServers(servers[lifetime]))
+		}
+	}
 }

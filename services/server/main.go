@@ -62,7 +62,8 @@ func serve(settings config.Server) error {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	// 3. Open the ops port first, so that it can report startup progress. It closes last.
-	s := server.New(server.Config{Server: settings, Log: log, Metrics: registry})
+	storage := hostfs.FindMount(settings.Data).Lifetime
+	s := server.New(server.Config{Server: settings, Log: log, Metrics: registry, Storage: storage})
 	port := ops.New(settings.Ops, s, registry)
 	if err := port.Start(); err != nil {
 		return err

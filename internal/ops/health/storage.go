@@ -23,6 +23,13 @@ func (s TemporaryStorage) Describe(dir string) Problem {
 	return Problem{CodeDataTemporary, Needy, s.say, about}
 }
 
+// DescribeServers returns the warning for a bit set of servers whose data directories are of this kind.
+func (s TemporaryStorage) DescribeServers(set uint64) Problem {
+	p := s.Describe("There, the data directory")
+	p.Say += " on " + nameServers(set)
+	return p
+}
+
 // CheckInodes warns of a disk that can hold few more files. An archive leaves the reserve to the store.
 func (r *Report) CheckInodes(free, reserve int64) {
 	// An archive pauses with twice as many left, and has its own warning.

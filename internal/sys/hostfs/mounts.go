@@ -11,7 +11,7 @@ import (
 // Lifetime says what ends the files of a mount.
 type Lifetime int
 
-// The lifetimes.
+// The lifetimes. Their numbers are part of the link protocol.
 const (
 	Lasting         Lifetime = iota // or unknown
 	InMemory                        // a tmpfs

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
+	"github.com/distributedstorage/ds/internal/sys/hostfs"
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
@@ -13,7 +14,7 @@ func TestProcessInfoRoundTrip(t *testing.T) {
 	if frame, info := CutProcessInfo(frames); info != nil || len(frame) != len(frames) {
 		t.Errorf("a Ready of an earlier release has %+v", info)
 	}
-	want := ProcessInfo{Release: "1.2.3", Uptime: time.Hour}
+	want := ProcessInfo{Release: "1.2.3", Uptime: time.Hour, Storage: hostfs.PodVolume}
 	frames = AddProcessInfo(wire.Append(frames, &wire.Frame{Type: wire.Goodbye, Seq: 3}), want)
 	ready, err := wire.Split(frames, 2)
 	require.NoError(t, err)

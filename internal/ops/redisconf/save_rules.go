@@ -13,6 +13,9 @@ type SaveRule struct{ Seconds, Changes int64 }
 // SaveRules is the value of the directive save.
 type SaveRules []SaveRule
 
+// DefaultSaveRules returns the rules of a Redis without the directive.
+func DefaultSaveRules() SaveRules { return SaveRules{{3600, 1}, {300, 100}, {60, 10_000}} }
+
 // String returns the rules as CONFIG GET shows them.
 func (rules SaveRules) String() string {
 	var pairs []string
@@ -66,7 +69,7 @@ func CutPersistence(list []Directive) (p Persistence, rest []Directive) {
 		}
 	}
 	if !hasRules {
-		p.Rules = SaveRules{{3600, 1}, {300, 100}, {60, 10_000}}
+		p.Rules = DefaultSaveRules()
 	}
 	return p, rest
 }

@@ -4,7 +4,7 @@
 // The store's own directories are the truth. The dump follows them by the save rules, and at a stop. While the store
 // runs, the append-only file ends with a marker that Redis refuses to load; the latest dump
 // (dump_copy.go) or rewrite (rewrite.go) precedes the marker. A stop replaces the file by a copy of the final dump
-// (append_only.go).
+// (append_only.go). Redis 7's directory exists only after a rewrite that a client has requested.
 //
 // A record has the checksums of the files that the store knows. It names a file before that is renamed into place,
 // so that no crash makes it look like a restored one. Prepare compares the volume with the record (start.go), decides

@@ -26,7 +26,11 @@ func expectCopyOfDump(t *testing.T, m *model) {
 	durable := m.disk.cloneSynced()
 	require.Equal(t, decodeDump(durable.read(dumpPath)), m.value)
 	require.Equal(t, durable.read(logPath), durable.read(dumpPath)+dump.Marker)
-	require.Equal(t, durable.read(basePath), durable.read(logPath))
+	if m.keeper.isRewriteRecent() {
+		require.Equal(t, durable.read(basePath), durable.read(logPath))
+	} else { // a job that has asked for no rewrite must fail
+		require.Equal(t, len(durable.list(logDir)), 0)
+	}
 }
 
 func TestAppendOnlyFileFollowsEachDump(t *testing.T) {
@@ -79,7 +83,8 @@ func TestAppendOnlyFileFollowsNoForeignDump(t *testing.T) {
 
 func TestDirectoryStaysWhileAJobCopiesIt(t *testing.T) {
 	runAppendOnlyStore(t, func(t *testing.T, m *model) {
-		require.NoError(t, m.saveQuietly())
+		m.keeper.RequestRewrite()
+		m.tick()
 		m.write()
 		m.keeper.fs = processFS{m.disk, func() bool {
 			require.Equal(t, len(m.disk.list(logDir)), 2)
@@ -108,7 +113,8 @@ func TestCopyOfTheDumpGivesUpItsSpaceAtOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			runAppendOnlyStore(t, func(t *testing.T, m *model) {
 				require.NoError(t, m.saveQuietly())
-				expectRewrite(t, m, true, false)
+				m.tick()
+				expectCopyOfDump(t, m)
 				m.write()
 				lackRoom(t, m)
 				expectRewrite(t, m, false, false)

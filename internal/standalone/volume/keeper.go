@@ -49,7 +49,10 @@ type Keeper struct {
 	recordedWrites int64      // respserver.Changes.Writes as of record.StoreKeys
 	hasMarker      bool       // the store has taken over the append-only files
 	uncopied       checksum   // of a dump of the store that is newer than the append-only file
-	rewritten      time.Time  // the end of the latest rewrite that a client has requested
+	rewritten      time.Time  // the end of the latest rewrite that a client has requested; zero if that has failed
+	mayHaveLogDir  bool       // the store's append-only file may be in Redis 7's directory too
+	logSchedule    schedule   // of the automatic rewrites
+	logged         int64      // like mu.saved, for the append-only file
 
 	mu struct {
 		sync.Mutex
@@ -116,6 +119,7 @@ func (k *Keeper) takeOverFiles(env *environment) {
 	if k.start.hasStore && !isDumpComplete {
 		k.mu.saved = -1
 	}
+	k.logSchedule.savedAt, k.logged, k.mayHaveLogDir = k.mu.savedAt, k.mu.saved, true
 }
 
 func (k *Keeper) renewRecord() {
@@ -154,6 +158,7 @@ func (k *Keeper) tick(ctx context.Context) {
 	k.observe(!dumpWaits)
 	k.releaseRewriteIfShort()
 	k.serveRewrites(ctx)
+	k.expireLogDir()
 	k.followDump(ctx)
 	if !k.externalDump && !dumpWaits {
 		k.followSaveRules(ctx)

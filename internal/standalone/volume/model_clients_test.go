@@ -88,14 +88,14 @@ func (m *model) save() {
 	m.checkPrecious(m.disk.cloneSynced())
 	m.backups = append(m.backups, backup{value, map[string]string{dumpPath: contents}})
 	if m.settings.Redis.AppendOnly {
-		copied := m.copyLog()
+		copied := m.copyLog(len(m.disk.list(logDir)) > 0)
 		m.expect(copied.value == value, "after SAVE, the append-only file restores %d, not %d", copied.value, value)
 	}
 }
 
 // copyLog is a job that backs up the append-only file, in one of its layouts.
-func (m *model) copyLog() backup {
-	files, copiesDir := m.disk.cloneSynced().readFiles(), m.draw(2, "the job copies the directory")
+func (m *model) copyLog(mayCopyDir bool) backup {
+	files, copiesDir := m.disk.cloneSynced().readFiles(), mayCopyDir && m.draw(2, "the job copies the directory")
 	maps.DeleteFunc(files, func(name, _ string) bool {
 		return copiesDir && !strings.HasPrefix(name, logDir) || !copiesDir && name != logPath
 	})
@@ -156,9 +156,10 @@ func (m *model) rewrite() {
 	}
 	if m.keeper.DescribeLog().Failed {
 		m.expect(m.failedDumps > failures, "the rewrite has failed without a reason")
+		m.expect(len(m.disk.list(logDir)) == 0, "the rewrite has failed, but a job can copy an earlier one")
 		return
 	}
-	restored := m.copyLog().value
+	restored := m.copyLog(true).value
 	m.expect(restored >= value, "the rewrite has succeeded, but its copy restores %d, not %d", restored, value)
 	if m.draw(4, "the disk is short of space") {
 		m.planCrash(20)

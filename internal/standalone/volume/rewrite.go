@@ -14,6 +14,7 @@ import (
 
 	"github.com/distributedstorage/ds/internal/datatools/dump"
 	"github.com/distributedstorage/ds/internal/frontend/resp"
+	"github.com/distributedstorage/ds/internal/ops/redisconf"
 	"github.com/distributedstorage/ds/internal/router/children"
 )
 
@@ -48,25 +49,30 @@ func (k *Keeper) DescribeLog() resp.KeptLog {
 	return status
 }
 
-// serveRewrites runs one rewrite for all requests so far, if there are any.
+// serveRewrites runs one rewrite for all requests so far, if there are any, or else an automatic one that is due.
 func (k *Keeper) serveRewrites(ctx context.Context) {
 	k.mu.Lock()
 	requests := k.countRequestsLocked()
-	isDue := requests > k.mu.rewrites.served && !k.mu.saving
+	isRequested, isSaving := requests > k.mu.rewrites.served, k.mu.saving
 	k.mu.Unlock()
-	if !isDue {
+	began, writes := time.Now(), k.env.countChanges().Writes
+	if isSaving || !isRequested && !k.isAutomaticRewriteDue(began, writes) {
 		return
 	}
-	began := time.Now()
-	err := k.rewriteLog(ctx)
+	err := k.rewriteLog(ctx, isRequested)
 	switch {
 	case errors.Is(err, children.ErrGaveWay):
 		return
 	case err != nil:
 		k.log.Error("the rewrite of the append-only file has failed", zap.String("file", k.logFile), zap.Error(err))
+		k.rewritten = time.Time{}
+		k.expireLogDir() // Redis' procedure waits for the end of a rewrite, but does not read its status
 	default:
 		k.log.Info("the append-only file was rewritten", zap.String("file", k.logFile))
+		k.logged = writes
 	}
+	k.logSchedule.recordAttempt(began, time.Now(), err)
+	k.logSchedule.recordDump(time.Now()) // also after a failure, which would otherwise be logged every few seconds
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	status := &k.mu.rewrites.status
@@ -77,8 +83,18 @@ func (k *Keeper) serveRewrites(ctx context.Context) {
 	}
 }
 
+// isAutomaticRewriteDue applies Redis' default save rules to an append-only file that has no dumps to follow.
+func (k *Keeper) isAutomaticRewriteDue(now time.Time, writes int64) bool {
+	settings := k.env.readSettings()
+	if !k.hasMarker || !settings.AppendOnly || len(settings.SaveRules) > 0 || k.env.isLoading() {
+		return false
+	}
+	k.logSchedule.applyRules(now, redisconf.DefaultSaveRules(), writes-k.logged)
+	return k.logSchedule.mayStart(now)
+}
+
 // rewriteLog makes the append-only file a dump, followed by the marker.
-func (k *Keeper) rewriteLog(ctx context.Context) error {
+func (k *Keeper) rewriteLog(ctx context.Context, isRequested bool) error {
 	if !k.hasMarker {
 		if err := k.placeMarker(k.examineLog()); err != nil {
 			return err
@@ -92,23 +108,23 @@ func (k *Keeper) rewriteLog(ctx context.Context) error {
 	if err := k.appendMarker(path); err != nil {
 		return err
 	}
-	if err := k.installRewrite(path); err != nil {
+	if err := k.installRewrite(path); err != nil || !isRequested {
 		return err
 	}
 	k.rewritten = time.Now()
-	return nil
+	if k.exists(k.logDir) {
+		return nil
+	}
+	return k.linkLogDir()
 }
 
-// installRewrite makes a file of the scratch directory the append-only file, in both layouts.
+// installRewrite makes a file of the scratch directory the append-only file, in each layout that the store has written.
 func (k *Keeper) installRewrite(path string) error {
 	base := filepath.Join(k.logDir, k.nameBaseFile())
 	if k.exists(base) && k.examineLog().sum == k.record.Log {
 		return k.replaceRewrite(path, base)
 	}
-	if err := k.installLog(path); err != nil {
-		return err
-	}
-	return k.linkLogDir()
+	return k.installLog(path)
 }
 
 // replaceRewrite leaves the directory in place, because a job may be copying it.
@@ -148,7 +164,23 @@ func (k *Keeper) linkLogDir() error {
 	searchable := log.mode | log.mode&0o444>>2
 	k.inheritMode(manifest, log)
 	_ = k.fs.setMode(dir, searchable)
+	k.mayHaveLogDir = true
 	return k.renameDurably(dir, k.logDir)
+}
+
+// expireLogDir deletes the store's directory of Redis 7 unless a job has just asked for a rewrite. Any other job then
+// fails, and does not copy old keys. The single file must stay, because Redis would start empty without its marker.
+func (k *Keeper) expireLogDir() {
+	if !k.mayHaveLogDir || k.isRewriteRecent() {
+		return
+	}
+	k.mayHaveLogDir = false
+	if !k.hasMarker || !k.exists(filepath.Join(k.logDir, k.nameBaseFile())) {
+		return
+	}
+	if found := k.examineLog(); k.isOwnLog(found.sum) {
+		k.mayHaveLogDir = k.moveLogDir(found) != nil // the next tick tries again
+	}
 }
 
 func (v layout) appendMarker(path string) error {

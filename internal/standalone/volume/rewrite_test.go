@@ -48,7 +48,7 @@ func expectRewrite(t *testing.T, m *model, exists, failed bool) {
 	m.tick()
 	status := m.keeper.DescribeLog()
 	require.Equal(t, m.disk.read(logPath) != dump.Marker, exists)
-	require.Equal(t, len(m.disk.list(logDir)) > 0, exists)
+	require.Equal(t, len(m.disk.list(logDir)) > 0, exists && m.keeper.isRewriteRecent())
 	require.Equal(t, status.Bytes > 0, exists)
 	require.Equal(t, status.Failed, failed)
 	require.Equal(t, len(m.disk.list(dataDir+"/"+KeptDir)), 0)
@@ -106,4 +106,55 @@ func TestRequestDuringARewriteGetsAnother(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A job that copies the directory must get the keys of its own rewrite, or fail.
+func TestDirectoryOfAnEarlierRewriteIsDeleted(t *testing.T) {
+	for name, outdate := range map[string]func(*model){
+		"after an hour": func(*model) { <-time.After(time.Hour) },
+		"after a restart": func(m *model) {
+			m.endProcess()
+			m.tryStart()
+		},
+		"after a failed rewrite": func(m *model) {
+			m.keeper.env.writeDump = func(context.Context, string, bool) (int64, error) { return 0, children.ErrNoRoom }
+			m.keeper.RequestRewrite()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runQuietStore(t, func(t *testing.T, m *model) {
+				m.keeper.RequestRewrite()
+				expectRewrite(t, m, true, false)
+				rewritten := m.disk.read(basePath)
+				m.write()
+				outdate(m)
+				m.tick()
+				require.Equal(t, len(m.disk.list(logDir)), 0)
+				require.Equal(t, m.disk.read(logPath), rewritten)
+				require.Equal(t, len(m.disk.list(dataDir+"/"+KeptDir)), 0)
+			})
+		})
+	}
+}
+
+func TestAppendOnlyFileHasKeysWithoutSaveRules(t *testing.T) {
+	runAppendOnlyStore(t, func(t *testing.T, m *model) {
+		expectRewritesAfter := func(wait time.Duration, want int64) {
+			t.Helper()
+			<-time.After(wait)
+			m.tick()
+			require.Equal(t, m.keeper.DescribeLog().Rewrites, want)
+		}
+		for rewrites := range int64(2) {
+			m.write()
+			expectRewritesAfter(time.Minute, rewrites)
+			expectRewritesAfter(time.Hour, rewrites+1)
+			require.Equal(t, decodeDump(m.disk.read(logPath)), m.value)
+			require.Equal(t, len(m.readRedisFiles()), 1)
+		}
+		expectRewritesAfter(time.Hour, 2) // nothing has changed
+		m.settings.AppendOnly = false
+		m.write()
+		expectRewritesAfter(time.Hour, 2)
+	})
 }

@@ -125,13 +125,13 @@ func TestSharedVolumeCopiesEachDumpToTheAppendOnlyFile(t *testing.T) {
 	backup := filepath.Join(t.TempDir(), "backup.rdb")
 	require.NoError(t, exec.Command("cp", v.dumpPath(), backup).Run())
 	v.send("SET k copied", "SAVE", "SET k later")
-	for _, name := range []string{"appendonly.aof", "appendonlydir"} {
-		copied := newSharedVolume(t, "--appendonly", "yes")
-		require.NoError(t, exec.Command("cp", "-r", filepath.Join(v.dir, name), copied.dir).Run())
-		copied.expect(!copied.startRedis() && copied.hasLogged("Bad file format"), "Redis refuses the stale "+name)
-		copied.expect(copied.startStore(), "a start")
-		copied.expectValue("copied")
-	}
+	_, err := os.Stat(filepath.Join(v.dir, "appendonlydir"))
+	require.ErrorIs(t, err, os.ErrNotExist)
+	copied := newSharedVolume(t, "--appendonly", "yes")
+	require.NoError(t, exec.Command("cp", filepath.Join(v.dir, "appendonly.aof"), copied.dir).Run())
+	copied.expect(!copied.startRedis() && copied.hasLogged("Bad file format"), "Redis refuses the stale file")
+	copied.expect(copied.startStore(), "a start")
+	copied.expectValue("copied")
 
 	t.Log("a restore that overwrites the dump in place leaves the marker")
 	v.process.Kill()

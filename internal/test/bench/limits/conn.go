@@ -58,7 +58,7 @@ func withConn(ctx context.Context, address string, usesTLS bool, use func(*conn)
 	return use(c)
 }
 
-// renewDeadline gives the next replies their time.
+// renewDeadline gives the next reply its time.
 func (c *conn) renewDeadline() {
 	_ = c.socket.SetDeadline(time.Now().Add(testbed.WaitTimeout)) // a closed socket also fails its reads and writes
 }
@@ -91,9 +91,6 @@ func (c *conn) writeKey(n int) { c.writeArgument(formatKey(n)) }
 
 func formatKey(n int) string { return "session:" + strconv.Itoa(1e11+n) }
 
-// repliesPerDeadline keeps the deadline from limiting the rate of a long pipeline, which follows the machine's load.
-const repliesPerDeadline = 100
-
 // finish sends the pipeline, and reads all replies. It returns the first error reply as a refusal.
 func (c *conn) finish() error {
 	if err := c.out.Flush(); err != nil {
@@ -101,9 +98,7 @@ func (c *conn) finish() error {
 	}
 	var refused error
 	for ; c.pending > 0; c.pending-- {
-		if c.pending%repliesPerDeadline == 0 {
-			c.renewDeadline()
-		}
+		c.renewDeadline() // one for several replies would limit their rate, which follows the machine's load
 		for values := 1; values > 0; values-- {
 			line, err := c.in.ReadSlice('\n')
 			if err != nil {

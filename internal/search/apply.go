@@ -194,10 +194,10 @@ func (w *worker) put(key string, d *command.Document) error {
 // returned, or the memory limit may have been raised.
 func (w *worker) putFailure(e entry, failure *documentFailure) error {
 	head := kv.Head{Kind: kv.Live, Type: e.head.Type, Expiry: e.head.Expiry}
-	w.x.rows.PutFailure(e.key, head, failure.text, failure.oversized)
+	w.x.rows.PutFailure(e.key, head, failure.text)
 	w.noteHead(head)
 	// An expiry that the head does not show can shrink or delete the document without a write.
-	mayShrink := failure.oversized && (!e.head.Exists() || e.head.Type.HasExpiringFields())
+	mayShrink := !e.head.Exists() || e.head.Type.HasExpiringFields()
 	if (failure.mayHeal || mayShrink) && len(w.unreadable) < maxUnreadable {
 		if len(w.unreadable) == 0 {
 			w.rereadAt = time.Now().Add(rereadInterval)

@@ -74,12 +74,12 @@ func (d *deletion) run() error {
 }
 
 // selectIndexed omits the indexing failures, as far as the index has rows. As in Redis, they are not its documents.
-// An oversized document is one, because Redis would index it.
+// A damaged or oversized document is one, because Redis would index it.
 func (d *deletion) selectIndexed(entries []entry) []string {
 	d.x.rowsMu.RLock()
 	defer d.x.rowsMu.RUnlock()
 	return slices.DeleteFunc(listKeys(entries), func(key string) bool {
-		return d.x.rows != nil && d.x.rows.Failed(key) && !d.x.rows.IsOversized(key)
+		return d.x.rows != nil && d.x.rows.Failed(key) && !d.x.rows.IsMissing(key)
 	})
 }
 

@@ -49,8 +49,8 @@
 // because it enters the log when it is copied to another. Rejected: ending the log whenever a server returns, which
 // misses such a write if it surfaces later.
 //
-// A document that is too large to index fails the searches of its index (engine.Index.CheckComplete). Rejected:
-// omitting it like one that does not fit the schema, because Redis finds it, and no client would notice the difference.
+// A document that is damaged or too large fails the searches of its index (engine.Index.CheckComplete). Rejected:
+// omitting it like one that does not fit the schema, because no client would notice that its result is incomplete.
 //
 // The indexer names its next expiry with each cut. Rejected: making the time of every cut durable, with which an
 // idle store would write to its journal.

@@ -264,17 +264,22 @@ func TestBadKeyFailsOnlyTheSearchesThatNeedIt(t *testing.T) {
 		r.store.locked(func() { r.store.readErrs["a0"] = damage })
 		r.create("a")
 		r.create("b")
-		r.expectCount("a", 2)
+		r.expectError("ft.search a @t:{x} NOCONTENT", `"a0"`, "ROTTEN") // the document might match
+		r.expectCount("b", 0)
 		status := r.describe("a")
+		require.Equal(t, status.State, indexerlink.Incomplete)
 		require.Equal(t, fmt.Sprint(status.Failures, " ", status.LastKey, " ", status.LastCause), "1 a0 "+damage.text)
+
+		r.store.locked(func() { clear(r.store.readErrs) }) // another replica has returned
+		pass(rereadInterval + time.Second)
+		require.Equal(t, r.describe("a").State, indexerlink.Ready)
+		r.expectCount("a", 3)
 
 		r.store.locked(func() { r.store.readErrs = map[string]error{"a-hit": damage, "b0": errNoServer} })
 		r.store.set("b0", &record{fields: map[string]string{"t": "x"}, paged: true})
 		r.expectError("ft.search a @t:{x}", "ROTTEN", "a-hit")
 		r.expect("ft.search a @t:{x} NOCONTENT", "1 a-hit")
 		r.expectError("ft.search b *", "NOSERVER")
-		pass(rereadInterval + time.Second)
-		r.expectCount("a", 3)
 	})
 }
 

@@ -188,8 +188,8 @@ func (x *index) receiveLocked(cut control.Cut, changes []control.Change, sealFai
 	if changed {
 		x.recovery.NoteChange()
 	}
-	// An oversized document may expire, and the status must show that without a search.
-	if changed || len(x.waiters) > 0 || x.tracker.Phase() == control.Outdated || x.stats.Oversized > 0 {
+	// A missing document may expire, and the status must show that without a search.
+	if changed || len(x.waiters) > 0 || x.tracker.Phase() == control.Outdated || x.stats.Missing > 0 {
 		x.wake.raise()
 	}
 }

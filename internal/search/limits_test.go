@@ -78,7 +78,7 @@ func TestLargeDocumentFailsSearchesUntilItIsGone(t *testing.T) {
 				r.expectError("ft.search a @t:{x} NOCONTENT", `"a-large"`, "64 MiB")
 				r.expectError("ft.aggregate ann a * GROUPBY 0 REDUCE COUNT 0", `"a-large"`)
 				require.Equal(t, strings.Contains(flatten(r.ask("ft.info a")), "a-large"), true)
-				require.Equal(t, r.describe("a").State, indexerlink.OverLimit)
+				require.Equal(t, r.describe("a").State, indexerlink.Incomplete)
 				r.expectCount("b", 1)
 
 				r.store.locked(func() { clear(r.store.readErrs) })

@@ -87,7 +87,7 @@ func TestRestartReadsAFailedDocumentAgain(t *testing.T) {
 		store.readErrs["a0"] = &documentFailure{text: "ERR the collection is damaged"}
 		r := startRig(t, store, disk.attach)
 		r.create("a")
-		r.expectCount("a", 1)
+		r.expectError("ft.search a *", `"a0"`, "damaged")
 		r.stop()
 		clear(store.readErrs)
 		startRig(t, store, disk.attach).expectCount("a", 2)

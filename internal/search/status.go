@@ -74,8 +74,8 @@ func (x *index) describeLocked(name string) indexerlink.IndexStatus {
 	case x.tracker.Phase() == control.Freed:
 		status.State = indexerlink.OverLimit
 		status.Progress = 0
-	case x.tracker.Phase() == control.Following && x.stats.Oversized > 0:
-		status.State = indexerlink.OverLimit
+	case x.tracker.Phase() == control.Following && x.stats.Missing > 0:
+		status.State = indexerlink.Incomplete
 	case x.tracker.Phase() == control.Following:
 		status.State = indexerlink.Ready
 	}

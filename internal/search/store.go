@@ -54,9 +54,8 @@ type reading struct {
 
 // documentFailure means that a document is damaged or too large. It concerns no other key.
 type documentFailure struct {
-	text      string
-	mayHeal   bool // a read may succeed although the key is not written
-	oversized bool
+	text    string
+	mayHeal bool // a read may succeed although the key is not written
 }
 
 // Error returns the error reply.

@@ -80,15 +80,13 @@ func readDocument(in *respcodec.Reader, maxBytes int64) (reading, error) {
 	switch {
 	case err != nil || header.IsNull():
 		return reading{}, err
-	case header.IsError() && command.IsDocumentTooLarge(header.Text):
-		return reading{err: &documentFailure{text: header.Text, oversized: true}}, nil
 	case header.IsError() && command.IsDocumentFailure(header.Text):
 		return reading{err: &documentFailure{text: header.Text, mayHeal: header.HasCode(fault.Corrupt.Prefix())}}, nil
 	case header.IsError():
 		return reading{err: header.Err()}, nil
 	case header.N > maxBytes:
 		text := fmt.Sprintf("ERR the document has %d bytes, and --search-memory allows at most %d", header.N, maxBytes)
-		return reading{err: &documentFailure{text: text, oversized: true}}, skipString(in, header)
+		return reading{err: &documentFailure{text: text}}, skipString(in, header)
 	}
 	body, err := readString(in, header)
 	if err != nil {

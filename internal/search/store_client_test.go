@@ -224,10 +224,10 @@ func TestReadTellsABadDocumentFromAFailingStore(t *testing.T) {
 		{"first", encodeDocument(2, "[1]"), "[1]"},
 		{"absent", replyNull, "absent"},
 		{"damaged", encodeError(fault.Corrupt.Text()), "failure that may heal"},
-		{"huge", encodeError(command.ErrDocumentTooLarge), "oversized"},
+		{"huge", encodeError(command.ErrDocumentTooLarge), "failure"},
 		{"broken", encodeError("ERR the collection is damaged"), "failure"},
 		{"unreachable", encodeError(fault.NoServer.Text()), string(errNoServer)},
-		{"large", encodeDocument(3, long), "oversized"},
+		{"large", encodeDocument(3, long), "failure"},
 		{command.IndexesKey, encodeDocument(4, long), long},
 		{"last", encodeDocument(5, "[2]"), "[2]"},
 	}
@@ -247,8 +247,6 @@ func TestReadTellsABadDocumentFromAFailingStore(t *testing.T) {
 		switch failure, isFailure := errors.AsType[*documentFailure](r.err); {
 		case isFailure && failure.mayHeal:
 			got = "failure that may heal"
-		case isFailure && failure.oversized:
-			got = "oversized"
 		case isFailure:
 			got = "failure"
 		case r.err != nil:

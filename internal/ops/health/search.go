@@ -55,10 +55,11 @@ type IndexState string
 
 // The states of an index.
 const (
-	IndexReady     IndexState = "ready"
-	IndexBuilding  IndexState = "building"
-	IndexOverLimit IndexState = "over_limit"
-	IndexInvalid   IndexState = "invalid" // its definition can't be parsed
+	IndexReady      IndexState = "ready"
+	IndexBuilding   IndexState = "building"
+	IndexOverLimit  IndexState = "over_limit"
+	IndexIncomplete IndexState = "incomplete" // a document is damaged or too large
+	IndexInvalid    IndexState = "invalid"    // its definition can't be parsed
 )
 
 // Describe returns the state in words, with the progress of a build.
@@ -179,6 +180,10 @@ func (s *Search) addIndexProblems(f *SearchFacts) {
 		about := "Once it is full, the searches in the largest index fail. " + moreMemory
 		s.warnings = append(s.warnings, Problem{CodeSearchMemoryLow, Needy, "The memory for search is nearly full", about})
 	}
+	if say := f.describeIndexes(IndexIncomplete, "incomplete"); say != "" {
+		s.addProblem(Failing, say, "Searches in such an index fail, because a document is damaged or too large. "+
+			"FT.INFO names the key and the cause: replace or delete that document.")
+	}
 	if say := f.describeIndexes(IndexInvalid, "unusable"); say != "" {
 		s.addProblem(Failing, say, "This release can't read the definition: FT.INFO says why. Drop the index, and create it again.")
 	}
@@ -233,7 +238,7 @@ func listIndexes(all []Index) []Index {
 // rank is higher for an index that needs more attention.
 func (x *Index) rank() int {
 	switch {
-	case x.State == IndexOverLimit || x.State == IndexInvalid:
+	case x.State == IndexOverLimit || x.State == IndexIncomplete || x.State == IndexInvalid:
 		return 3
 	case x.State == IndexBuilding:
 		return 2

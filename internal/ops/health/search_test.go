@@ -39,6 +39,7 @@ func TestSearchProblems(t *testing.T) {
 		{changed(func(f *SearchFacts) { f.RecentFailures, f.Cause = 3, "killed" }), SearchFailing, Needy, "The indexer keeps failing", "killed", ""},
 		{SearchFacts{Down: true, Cause: "dsctl is\x1bmissing"}, SearchFailing, Failing, "The indexer does not run", "dsctl is missing", ""},
 		{with(building, Index{Name: "c\n", State: IndexOverLimit}), SearchFailing, Failing, `The index "c\n" is out of memory`, "--search-memory", ""},
+		{with(Index{Name: "e", State: IndexIncomplete}), SearchFailing, Failing, `The index "e" is incomplete`, "FT.INFO", ""},
 		{with(Index{Name: "d", State: IndexInvalid}), SearchFailing, Failing, `The index "d" is unusable`, "Drop the index", ""},
 	} {
 		r := Report{Verdict: Verdict{Level: Good}}

@@ -40,7 +40,7 @@ type Index struct {
 	indexed, failed *roaring.Bitmap
 	causes          lists[byte] // of the failures
 	lastFailed      uint32
-	oversized       *roaring.Bitmap // the failed rows whose documents are too large; see CheckComplete
+	missing         *roaring.Bitmap // the failed rows whose documents are damaged or too large; see CheckComplete
 
 	columns []column          // by field
 	present []*roaring.Bitmap // by field; nil without INDEXMISSING
@@ -68,7 +68,7 @@ type rowHeader struct {
 	version             Version
 	expiry, fieldExpiry int64
 	cause               string // not empty if the row has failed
-	oversized           bool
+	missing             bool
 }
 
 // New returns an empty index. A document whose row would need more than maxRowBytes of memory is a failure.
@@ -81,7 +81,7 @@ func New(d *Definition, maxRowBytes int64, shelf Shelf) *Index {
 		keys:        newNames(),
 		indexed:     roaring.New(),
 		failed:      roaring.New(),
-		oversized:   roaring.New(),
+		missing:     roaring.New(),
 		present:     make([]*roaring.Bitmap, len(d.fields)),
 		digests:     vectorDigests{byField: make([][]uint64, len(d.fields))},
 		cells:       make([]cell, len(d.fields)),
@@ -122,31 +122,30 @@ func (x *Index) Put(key string, d *command.Document) {
 // limit may have been raised since the index was saved.
 func (x *Index) refuseRow(header *rowHeader) {
 	header.version = Version{}
-	header.oversized = true
+	header.missing = true
 	header.cause = fmt.Sprintf("the indexed values of the document need more than %d bytes, "+
 		"the most that --search-memory allows for one", x.maxRowBytes)
 }
 
-// PutFailure replaces the row of a key with a failure, for a document that the caller can't read. It is
-// damaged, unless it is oversized.
-func (x *Index) PutFailure(key string, h kv.Head, cause string, oversized bool) {
+// PutFailure replaces the row of a key with a failure, for a document that the caller can't read.
+func (x *Index) PutFailure(key string, h kv.Head, cause string) {
 	if cause == "" {
 		cause = "the document can't be read"
 	}
-	x.store([]byte(key), rowHeader{version: VersionOf(h), expiry: h.Expiry, cause: cause, oversized: oversized})
+	x.store([]byte(key), rowHeader{version: VersionOf(h), expiry: h.Expiry, cause: cause, missing: true})
 }
 
-// CheckComplete returns the error for a query while the index lacks a document that is too large and live at now.
-// Redis would index that document, and any query might match it.
+// CheckComplete returns the error for a query while the index lacks a document that is live at now, and damaged or too
+// large. Any query might match that document.
 func (x *Index) CheckComplete(now int64) error {
-	if x.oversized.IsEmpty() {
+	if x.missing.IsEmpty() {
 		return nil
 	}
-	s := x.countRows(x.indexed, x.withoutExpired(x.oversized, now))
-	if s.Oversized == 0 {
+	s := x.countRows(x.indexed, x.withoutExpired(x.missing, now))
+	if s.Missing == 0 {
 		return nil
 	}
-	return fmt.Errorf("ERR the index is incomplete until the document %.200q is shrunk or deleted: %s",
+	return fmt.Errorf("ERR the index is incomplete until the document %.200q is replaced or deleted: %s",
 		s.LastFailedKey, strings.TrimPrefix(s.LastFailure, "ERR "))
 }
 
@@ -174,8 +173,8 @@ func (x *Index) store(key []byte, header rowHeader) {
 		x.failed.Add(row)
 		x.causes.set(row, []byte(header.cause))
 		x.lastFailed = row
-		if header.oversized {
-			x.oversized.Add(row)
+		if header.missing {
+			x.missing.Add(row)
 		}
 	}
 	for i := range x.cells {
@@ -203,7 +202,7 @@ func (x *Index) clearRow(row uint32) {
 	}
 	x.indexed.Remove(row)
 	x.failed.Remove(row)
-	x.oversized.Remove(row)
+	x.missing.Remove(row)
 	x.causes.clear(row)
 }
 
@@ -241,10 +240,10 @@ func (x *Index) Failed(key string) bool {
 	return found && x.failed.Contains(row)
 }
 
-// IsOversized reports whether the row of a key is a failure because of its size.
-func (x *Index) IsOversized(key string) bool {
+// IsMissing reports whether the row of a key is a failure because its document is damaged or too large.
+func (x *Index) IsMissing(key string) bool {
 	row, found := x.keys.find([]byte(key))
-	return found && x.oversized.Contains(row)
+	return found && x.missing.Contains(row)
 }
 
 // Keys iterates over the keys of all rows, also the failed and the expired ones.
@@ -336,10 +335,10 @@ func (x *Index) Memory() int64 {
 type Stats struct {
 	Documents int // without the failures
 	Failures  int
-	Oversized int   // among the failures
+	Missing   int   // among the failures; see CheckComplete
 	Terms     int   // the distinct words of each text field
 	Memory    int64 // bytes
-	// These describe one failure, preferably an oversized one, and the latest. They are empty if there is none.
+	// These describe one failure, preferably a missing document, and the latest. They are empty if there is none.
 	LastFailure, LastFailedKey string
 }
 
@@ -353,8 +352,8 @@ func (x *Index) countRows(indexed, failed *roaring.Bitmap) Stats {
 			s.Terms += text.dictionary.terms.count
 		}
 	}
-	if s.Oversized = int(failed.AndCardinality(x.oversized)); s.Oversized > 0 {
-		failed = roaring.And(failed, x.oversized)
+	if s.Missing = int(failed.AndCardinality(x.missing)); s.Missing > 0 {
+		failed = roaring.And(failed, x.missing)
 	}
 	if s.Failures > 0 {
 		row := x.lastFailed

@@ -152,7 +152,7 @@ func (m *model) put(d *modelDocument) {
 	encoded := m.encode(d)
 	if d.failed && m.IntN(2) == 0 {
 		d.fieldExpiry = 0
-		m.index.PutFailure(d.key, encoded.Head, "damaged", false)
+		m.index.PutFailure(d.key, encoded.Head, "damaged")
 	} else {
 		m.index.Put(d.key, encoded)
 	}

@@ -161,8 +161,8 @@ func (x *Index) copyRows(to *Index, maxMemory int64, stop func() error) error {
 		if err := cmp.Or(stop(), to.loadRows(encoded)); err != nil {
 			return err
 		}
-		if x.oversized.Contains(uint32(row)) { // the encoding omits that, because a comparison follows each Load
-			to.oversized.Add(to.lastFailed)
+		if x.missing.Contains(uint32(row)) { // the encoding omits that, because a comparison follows each Load
+			to.missing.Add(to.lastFailed)
 		}
 		if to.Memory() > maxMemory {
 			return ErrTooLarge

@@ -35,10 +35,11 @@ type IndexState string
 
 // The states of an index.
 const (
-	Building  IndexState = "building"   // it is loaded, built, or compared with the store
-	Ready     IndexState = "ready"      // it answers
-	OverLimit IndexState = "over_limit" // its rows were freed to stay within the memory limit, or a document is too large
-	Invalid   IndexState = "invalid"    // its stored definition can't be parsed; LastCause says why
+	Building   IndexState = "building"   // it is loaded, built, or compared with the store
+	Ready      IndexState = "ready"      // it answers
+	OverLimit  IndexState = "over_limit" // its rows were freed to stay within the memory limit
+	Incomplete IndexState = "incomplete" // a document is damaged or too large; LastKey names it
+	Invalid    IndexState = "invalid"    // its stored definition can't be parsed; LastCause says why
 )
 
 // IndexStatus describes one index.

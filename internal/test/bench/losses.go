@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/distributedstorage/ds/internal/test/bench/chart"
@@ -25,30 +24,28 @@ const (
 
 // crash is a fault of the subcommand "losses".
 type crash struct {
-	name    string // with the line breaks of the chart
+	name    string
 	proxied bool
 	inject  func(ctx context.Context, t *targets.Target, leaderHost int) error
 }
 
 var crashes = []crash{
-	{name: "The leader is killed", inject: func(_ context.Context, t *targets.Target, leaderHost int) error {
-		t.KillHost(leaderHost)
-		return nil
-	}},
 	{
-		name: fmt.Sprintf("The leader is cut off\nfrom the other nodes\nfor %g s, then killed", isolationTime.Seconds()), proxied: true,
+		name: fmt.Sprintf("The leader is cut off from the other nodes for %g s, then killed", isolationTime.Seconds()), proxied: true,
 		inject: func(ctx context.Context, t *targets.Target, leaderHost int) error {
 			t.Isolate(leaderHost)
 			defer t.KillHost(leaderHost)
 			return sleep(ctx, isolationTime)
 		},
 	},
-	{name: "All nodes are killed\nand restarted", inject: func(_ context.Context, t *targets.Target, _ int) error {
+	{name: "All nodes are killed and restarted", inject: func(_ context.Context, t *targets.Target, _ int) error {
 		return t.RestartAll()
 	}},
+	{name: "The leader is killed", inject: func(_ context.Context, t *targets.Target, leaderHost int) error {
+		t.KillHost(leaderHost)
+		return nil
+	}},
 }
-
-func (c crash) String() string { return strings.ReplaceAll(c.name, "\n", " ") }
 
 // losses sums what the clients of one target have seen in the rounds of one crash.
 type losses struct {
@@ -102,7 +99,7 @@ func measureLosses(ctx context.Context, s *settings, _ []targets.Kind, dir strin
 		for c, crash := range crashes {
 			for k, kind := range kinds {
 				if err := s.runCrash(ctx, kind, crash, dir, &sums[c][k]); err != nil {
-					return fmt.Errorf("%s; %s: %w", kind.Name, crash, err)
+					return fmt.Errorf("%s; %s: %w", kind.Name, crash.name, err)
 				}
 			}
 		}
@@ -181,7 +178,7 @@ func printLosses(kinds []targets.Kind, sums [][]losses) {
 	fmt.Println("| Fault | Target | Writes | Lost | Jobs | Lost | Run twice | Kills with a loss |\n|---|---|--:|--:|--:|--:|--:|--:|")
 	for c, crash := range crashes {
 		for k, l := range sums[c] {
-			fmt.Printf("| %s | %s |", crash, kinds[k].Name)
+			fmt.Printf("| %s | %s |", crash.name, kinds[k].Name)
 			for _, n := range []int{l.writes, l.lostWrites, l.jobs.Pushed, l.jobs.Lost, l.jobs.Repeated, l.lossyRounds} {
 				fmt.Printf(" %s |", chart.Count(float64(n)))
 			}
@@ -195,21 +192,38 @@ func (s *settings) drawLosses(kinds []targets.Kind, sums [][]losses) error {
 		return nil
 	}
 	bars := chart.Bars{
-		Title:  fmt.Sprintf("Acknowledged writes and jobs lost in %d kills of each kind, beside Redis with Sentinel", s.rounds),
-		Panels: []chart.Panel{{Title: "Writes lost"}, {Title: "Jobs lost"}, {Title: "Jobs run twice"}},
+		Title:    fmt.Sprintf("Acknowledged writes and jobs lost in %d kills of each kind, beside Redis with Sentinel", s.rounds),
+		Groups:   make([]string, len(crashes)),
+		Headings: map[int]string{},
 	}
 	for _, kind := range kinds {
 		bars.Series = append(bars.Series, kind.Name)
 	}
 	for c, crash := range crashes {
-		bars.Groups = append(bars.Groups, crash.name)
-		for p := range bars.Panels {
+		bars.Headings[c] = crash.name
+	}
+	collect := func(count func(losses) int) (byCrash [][]float64) {
+		for _, byTarget := range sums {
 			var values []float64
-			for _, l := range sums[c] {
-				values = append(values, float64([]int{l.lostWrites, l.jobs.Lost, l.jobs.Repeated}[p]))
+			for _, l := range byTarget {
+				values = append(values, float64(count(l)))
 			}
-			bars.Panels[p].Values = append(bars.Panels[p].Values, values)
+			byCrash = append(byCrash, values)
 		}
+		return byCrash
+	}
+	bars.Panels = []chart.Panel{
+		{
+			Title:  "Writes lost",
+			Values: collect(func(l losses) int { return l.lostWrites }),
+			Totals: collect(func(l losses) int { return l.writes }),
+		},
+		{
+			Title:  "Jobs lost",
+			Values: collect(func(l losses) int { return l.jobs.Lost }),
+			Totals: collect(func(l losses) int { return l.jobs.Pushed }),
+		},
+		{Title: "Jobs run twice", Values: collect(func(l losses) int { return l.jobs.Repeated })},
 	}
 	svg, err := bars.SVG()
 	if err != nil {

@@ -162,7 +162,7 @@ func TestLosses(t *testing.T) {
 	require.NoError(t, err)
 	load.SilenceRedisLog()
 	s, kinds := &settings{keys: 100, connections: 4}, lossTargets(b)
-	isolation, restartOfAll := crashes[1], crashes[2]
+	isolation, restartOfAll := crashes[0], crashes[1]
 
 	var store, redis losses
 	require.NoError(t, s.runCrash(t.Context(), kinds[0], isolation, t.TempDir(), &store))

@@ -24,8 +24,8 @@ type scenarioRun struct {
 var partyTitles = map[string]string{targets.ContainerName: "One container", "trio": "Three routers and three servers"}
 
 var rowTitles = map[string]string{
-	"bull":    "BullMQ's shape, 4 connections",
-	"sidekiq": "Sidekiq's shape", "asynq": "asynq, the real library", "stream": "Consumer group",
+	"bull":    "Simulated BullMQ, 4 connections",
+	"sidekiq": "Simulated Sidekiq", "asynq": "asynq, the real library", "stream": "Consumer group",
 	"transfer": "Transfers among 100 accounts", "multi5": "MULTI of 5 keys", "multi2-C1": "MULTI of 2 keys, one client",
 	"set": "SET", "get": "GET", "limiter": "Rate limiter", "board": "Leaderboard",
 	"reads-95": "95 % GET, 5 % SET", "reads-80": "80 % GET, 20 % SET", "reads-50": "50 % GET, 50 % SET",
@@ -37,7 +37,7 @@ var rowTitles = map[string]string{
 	"get-100kB": "GET of 100 kB, cached", "get-100kB-uncached": "GET of 100 kB, not cached",
 	"push-100kB": "LPUSH of 100 kB", "session-2kB": "Sessions of 2 kB", "session-30kB": "Sessions of 30 kB",
 	"spring-6kB": "Spring sessions of 6 kB", "hash-15kB": "One field of a hash of 15 kB",
-	"bull-1kB": "BullMQ's shape, 1 kB", "bull-10kB": "BullMQ's shape, 10 kB", "sidekiq-10kB": "Sidekiq's shape, 10 kB",
+	"bull-1kB": "Simulated BullMQ, 1 kB", "bull-10kB": "Simulated BullMQ, 10 kB", "sidekiq-10kB": "Simulated Sidekiq, 10 kB",
 }
 
 // conditionNotes explain the panels of the conditions that are not real.
@@ -77,7 +77,11 @@ func (s *settings) chartParty(party string, runs []scenarioRun) chart.Bars {
 		Title:  cmp.Or(partyTitles[party], party) + ": throughput relative to Redis with appendfsync always",
 		Series: []string{""},
 	}
-	rows := listChartRows(runs)
+	rows, onlyLocal := splitLocalRows(listChartRows(runs), runs, party)
+	if len(rows) > 0 && len(onlyLocal) > 0 {
+		bars.Headings = map[int]string{len(rows): "Measured only on the local disk"}
+	}
+	rows = append(rows, onlyLocal...)
 	for _, row := range rows {
 		bars.Groups = append(bars.Groups, row.title)
 	}
@@ -97,7 +101,7 @@ func (s *settings) chartParty(party string, runs []scenarioRun) chart.Bars {
 	}
 	for _, p := range peers {
 		for _, run := range panels {
-			panel := chart.Panel{Title: p.title + ", " + run.String(), Reference: 1, Format: formatRatio}
+			panel := chart.Panel{Title: p.title + ", " + run.String(), Reference: chart.Reference{Value: 1, Label: "Redis"}, Format: formatRatio}
 			for _, row := range rows {
 				panel.Values = append(panel.Values, []float64{row.findRatio(run, party, p.name)})
 			}
@@ -139,6 +143,21 @@ func (r chartRow) findRatio(panel scenarioRun, party, peer string) float64 {
 		return r.variant.MedianRatio(r.name, party, peer)
 	}
 	return math.NaN()
+}
+
+// splitLocalRows separates the rows for which a party has no simulated figure.
+func splitLocalRows(all []chartRow, runs []scenarioRun, party string) (others, onlyLocal []chartRow) {
+	for _, row := range all {
+		isSimulated := slices.ContainsFunc(runs, func(run scenarioRun) bool {
+			return run.condition.name != local && run.HasTurns(row.name, party)
+		})
+		if isSimulated {
+			others = append(others, row)
+		} else {
+			onlyLocal = append(onlyLocal, row)
+		}
+	}
+	return others, onlyLocal
 }
 
 // listChartRows returns the rows that any scenario has. Those of the variants follow the row that they repeat.

@@ -9,27 +9,62 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 	"unicode/utf8"
 )
 
 // Bars is a chart with one row for each series in each group. Its panels stand side by side, and share the rows.
 type Bars struct {
-	Title  string
-	Groups []string // a name may have as many lines as there are series
-	Series []string // the first one is emphasized
-	Panels []Panel
-	Notes  []string // lines below the panels
+	Title    string
+	Groups   []string       // their names, which may be empty
+	Headings map[int]string // by group; each has a row of its own above that group
+	Series   []string       // the first one is emphasized
+	Panels   []Panel
+	Notes    []string // lines below the panels
 }
 
 // Panel is a column of bars on a linear scale that starts at zero.
 type Panel struct {
 	Title  string
 	Values [][]float64 // by group and series; NaN leaves the row empty
+	Totals [][]float64 // nil, or for each value the whole of which it is a part
 
 	Format    func(float64) string // of the label behind a bar; the default is Count
 	Max       float64              // extends the scale, so that panels can share one
-	Reference float64              // if positive, a vertical line marks this value
+	Reference Reference
+}
+
+// Reference is a value that a vertical line marks, if it is positive.
+type Reference struct {
+	Value float64
+	Label string
+}
+
+func (p Panel) formatLabel(group, series int) string {
+	format := p.Format
+	if format == nil {
+		format = Count
+	}
+	label := format(p.Values[group][series])
+	if p.Totals != nil {
+		label += " of " + format(p.Totals[group][series])
+	}
+	return label
+}
+
+// measureLabels returns the width that the longest label needs behind its bar.
+func (p Panel) measureLabels() (widest float64) {
+	for g, values := range p.Values {
+		for s := range values {
+			widest = max(widest, textWidth(p.formatLabel(g, s)))
+		}
+	}
+	return runeWidth + widest
+}
+
+// findEnd returns the highest value of the scale.
+func (p Panel) findEnd() float64 {
+	measured := slices.DeleteFunc(slices.Concat(p.Values...), math.IsNaN)
+	return slices.Max(append(measured, p.Max, p.Reference.Value))
 }
 
 // The layout, in pixels.
@@ -42,12 +77,11 @@ const (
 	baseline  = 14  // of a row's text, from the top of the row
 	runeWidth = 7.0 // an estimate, since the reader's system chooses the font
 	minBar    = 1.5 // keeps a small value distinct from zero
-	firstRow  = margin + 2*rowHeight + gap
 )
 
 const style = `<style>
 text{font:13px system-ui,"Segoe UI",Helvetica,Arial,sans-serif;fill:#1f2328}
-.title{font-size:15px}.title,.strong{font-weight:600}
+.title{font-size:15px}.title,.strong,.heading{font-weight:600}.heading{font-style:italic}
 .page{fill:#fff;stroke:#d1d9e0}.rule{stroke:#d1d9e0}.reference{stroke:#59636e;stroke-dasharray:3 3}
 .s0{fill:#0969da}.s1{fill:#bc4c00}.s2{fill:#818b98}.s3{fill:#8250df}
 @media(prefers-color-scheme:dark){
@@ -84,11 +118,17 @@ func (c Bars) SVG() ([]byte, error) {
 	svg.text("title", margin, margin, c.Title)
 
 	left := c.drawRowLabels(&svg)
-	panelWidth := (width - margin + gap - left) / float64(len(c.Panels))
-	for n, p := range c.Panels {
-		if err := c.drawPanel(&svg, p, left+float64(n)*panelWidth, panelWidth-gap); err != nil {
-			return nil, err
-		}
+	room := width - margin + gap - left
+	for _, p := range c.Panels {
+		room -= p.measureLabels() + gap
+	}
+	longestBar := room / float64(len(c.Panels))
+	if longestBar < rowHeight {
+		return nil, errors.New("the labels leave no room for the bars")
+	}
+	for _, p := range c.Panels {
+		c.drawPanel(&svg, p, left, longestBar)
+		left += longestBar + p.measureLabels() + gap
 	}
 	for n, note := range c.Notes {
 		svg.text("", margin, bottom+gap/2+float64(n*rowHeight), note)
@@ -101,8 +141,11 @@ func (c Bars) validate() error {
 	if len(c.Groups) == 0 || len(c.Series) == 0 || len(c.Panels) == 0 {
 		return errors.New("a chart needs a group, a series and a panel")
 	}
+	fits := func(values [][]float64) bool {
+		return len(values) == len(c.Groups) && !slices.ContainsFunc(values, func(v []float64) bool { return len(v) != len(c.Series) })
+	}
 	for _, p := range c.Panels {
-		if len(p.Values) != len(c.Groups) || slices.ContainsFunc(p.Values, func(v []float64) bool { return len(v) != len(c.Series) }) {
+		if !fits(p.Values) || p.Totals != nil && !fits(p.Totals) {
 			return fmt.Errorf("panel %q needs %d groups of %d values", p.Title, len(c.Groups), len(c.Series))
 		}
 		if slices.ContainsFunc(slices.Concat(p.Values...), func(v float64) bool { return v < 0 || math.IsInf(v, 0) }) {
@@ -112,19 +155,36 @@ func (c Bars) validate() error {
 	return nil
 }
 
+// findHeaderEnd returns the lower edge of the panels' titles, and of the labels of their references.
+func (c Bars) findHeaderEnd() float64 {
+	end := margin + 2*rowHeight + gap/2.0
+	if slices.ContainsFunc(c.Panels, func(p Panel) bool { return p.Reference.Label != "" }) {
+		end += rowHeight
+	}
+	return end
+}
+
 func (c Bars) rowTop(group, series int) float64 {
-	return float64(firstRow + group*(len(c.Series)*rowHeight+gap) + series*rowHeight)
+	rows := group*len(c.Series) + series
+	for g := range c.Headings {
+		if g <= group {
+			rows++
+		}
+	}
+	return c.findHeaderEnd() + gap/2 + float64(group*gap+rows*rowHeight)
 }
 
 // drawRowLabels draws the names of the groups and series, and returns the left edge of the first panel.
 func (c Bars) drawRowLabels(svg *canvas) float64 {
-	seriesLeft := margin + textWidth(strings.Split(strings.Join(c.Groups, "\n"), "\n")...) + gap
+	seriesLeft := margin + textWidth(c.Groups...) + gap
 	for g, group := range c.Groups {
-		top := c.rowTop(g, 0) - gap/2
-		svg.line("rule", margin, top, width-margin, top)
-		for n, line := range strings.Split(group, "\n") {
-			svg.text("", margin, c.rowTop(g, n), line)
+		top := c.rowTop(g, 0)
+		svg.text("", margin, top, group)
+		if heading, has := c.Headings[g]; has {
+			top -= rowHeight
+			svg.text("heading", margin, top, heading)
 		}
+		svg.line("rule", margin, top-gap/2, width-margin, top-gap/2)
 		for s, series := range c.Series {
 			svg.text(seriesClass(s), seriesLeft, c.rowTop(g, s), series)
 		}
@@ -132,24 +192,13 @@ func (c Bars) drawRowLabels(svg *canvas) float64 {
 	return seriesLeft + textWidth(c.Series...) + gap
 }
 
-func (c Bars) drawPanel(svg *canvas, p Panel, left, panelWidth float64) error {
-	if p.Format == nil {
-		p.Format = Count
-	}
-	end, labelWidth := max(p.Max, p.Reference), 0.0
-	for _, v := range slices.DeleteFunc(slices.Concat(p.Values...), math.IsNaN) {
-		end, labelWidth = max(end, v), max(labelWidth, textWidth(p.Format(v)))
-	}
-	room := panelWidth - labelWidth - runeWidth
-	if room < rowHeight {
-		return fmt.Errorf("the labels leave no room for the bars of panel %q", p.Title)
-	}
-	scale := room / cmp.Or(end, 1)
-
-	svg.text("strong", left, firstRow-rowHeight-gap/2, p.Title)
-	if p.Reference > 0 {
-		x := left + p.Reference*scale
-		svg.line("reference", x, firstRow-gap/2, x, c.rowTop(len(c.Groups), 0)-gap)
+func (c Bars) drawPanel(svg *canvas, p Panel, left, longestBar float64) {
+	scale := longestBar / cmp.Or(p.findEnd(), 1)
+	svg.text("strong", left, margin+rowHeight+gap/2, p.Title)
+	reference := left + p.Reference.Value*scale
+	if p.Reference.Value > 0 {
+		label := p.Reference.Label
+		svg.text("", max(left, reference-textWidth(label)/2), c.findHeaderEnd()-rowHeight, label)
 	}
 	for g, values := range p.Values {
 		for s, v := range values {
@@ -162,10 +211,13 @@ func (c Bars) drawPanel(svg *canvas, p Panel, left, panelWidth float64) error {
 				svg.rect(fmt.Sprint("s", s%colors), left, top+(rowHeight-barHeight)/2, length, barHeight)
 				labelLeft += length + runeWidth
 			}
-			svg.text(seriesClass(s), labelLeft, top, p.Format(v))
+			if p.Reference.Value > 0 {
+				svg.line("reference", reference, top-gap/2, reference, top+rowHeight+gap/2)
+				labelLeft = max(labelLeft, reference+runeWidth) // so that the line crosses no number
+			}
+			svg.text(seriesClass(s), labelLeft, top, p.formatLabel(g, s))
 		}
 	}
-	return nil
 }
 
 func seriesClass(series int) string {

@@ -31,7 +31,7 @@ type drawing struct {
 
 // chartOf returns a chart of two groups and two series.
 func chartOf(panels ...Panel) Bars {
-	return Bars{Title: `a < b & "c"`, Groups: []string{"first\ngroup", "<second>"}, Series: []string{"ours", "theirs"}, Panels: panels}
+	return Bars{Title: `a < b & "c"`, Groups: []string{"first", "<second>"}, Series: []string{"ours", "theirs"}, Panels: panels}
 }
 
 // draw returns the parsed chart, and its bars.
@@ -81,26 +81,35 @@ func TestZeroSmallAndMissingValuesDiffer(t *testing.T) {
 func TestPanelsShareAScaleAndMarkTheReference(t *testing.T) {
 	ratio := func(v float64) string { return fmt.Sprintf("%.2f", v) }
 	d, bars := draw(t, chartOf(
-		Panel{Values: [][]float64{{1, 0.5}, {0.5, 0.5}}, Max: 2, Reference: 1, Format: ratio},
+		Panel{Values: [][]float64{{1, 0.5}, {0.5, 0.5}}, Max: 2, Reference: Reference{1, "peer"}, Format: ratio},
 		Panel{Values: [][]float64{{1, 2}, {0.25, 0.5}}, Max: 2, Format: ratio}))
 	if !near(bars[0].Width, bars[4].Width) {
 		t.Errorf("equal values have the bars %+v and %+v", bars[0], bars[4])
 	}
 	lines := slices.DeleteFunc(d.Lines, func(e element) bool { return e.Class != "reference" })
-	if len(lines) != 1 || !near(lines[0].X1, bars[0].X+bars[0].Width) {
-		t.Errorf("the reference %+v is not at the end of %+v", lines, bars[0])
+	if len(lines) != 4 || !near(lines[0].X1, bars[0].X+bars[0].Width) {
+		t.Fatalf("the reference %+v is not at the end of %+v", lines, bars[0])
+	}
+	if label := d.find(t, "peer"); !near(label.X+textWidth("peer")/2, lines[0].X1) || label.Y > bars[0].Y {
+		t.Errorf("the label %+v is not above the reference %+v", label, lines[0])
+	}
+	if number := d.find(t, "0.50"); number.X <= lines[0].X1 {
+		t.Errorf("the number %+v is not behind the reference %+v", number, lines[0])
 	}
 	d.find(t, "0.25")
 }
 
 func TestTextsAreEscapedAndDoNotOverlap(t *testing.T) {
 	p := Panel{Title: "panel", Values: [][]float64{{1e6, 5}, {0, 1e6}}}
-	c := chartOf(p, p, p)
+	parts := p
+	parts.Totals = [][]float64{{2e6, 7}, {3, 1e6}}
+	c := chartOf(p, parts, p)
+	c.Headings = map[int]string{1: "a heading that is wider than the names of the groups"}
 	d, _ := draw(t, c)
-	if d.Title != c.Title || d.find(t, "group").Y <= d.find(t, "first").Y {
+	heading := d.find(t, c.Headings[1])
+	if d.Title != c.Title || heading.Y <= d.find(t, "5 of 7").Y || heading.Y >= d.find(t, "<second>").Y {
 		t.Errorf("%+v", d)
 	}
-	d.find(t, "<second>")
 	for n, a := range d.Texts {
 		right := a.X + textWidth(a.Text)
 		if right > width || a.Y > d.Height {
@@ -121,6 +130,7 @@ func TestInvalidCharts(t *testing.T) {
 		"no panel":      chartOf(),
 		"missing group": chartOf(Panel{Values: [][]float64{{1, 1}}}),
 		"missing value": chartOf(Panel{Values: [][]float64{{1, 1}, {1}}}),
+		"missing total": chartOf(Panel{Values: [][]float64{{1, 1}, {1, 1}}, Totals: [][]float64{{1, 1}}}),
 		"negative":      chartOf(Panel{Values: [][]float64{{1, 1}, {1, -1}}}),
 		"infinite":      chartOf(Panel{Values: [][]float64{{1, 1}, {1, math.Inf(1)}}}),
 		"no room":       crowded,

@@ -5,6 +5,7 @@ import (
 	"io"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -76,6 +77,33 @@ func (r *Run) Devices(w io.Writer) {
 	t.write(w)
 	fmt.Fprintln(w, "\nThe devices are simulated. Their kB and writes are per operation, summed over a target's nodes.")
 	r.writeConditions(w)
+}
+
+// Summarize writes the median and the range of the rows' ratios, for each target and peer.
+func (r *Run) Summarize(w io.Writer) {
+	peers := []string{r.Second, r.Reference}
+	t := table{{"party", "peer", "rows", "median", "lowest … highest", "rows in which the peer is faster"}}
+	for _, party := range slices.DeleteFunc(r.listParties(), func(p string) bool { return slices.Contains(peers, p) }) {
+		for _, peer := range peers {
+			var ratios []float64
+			slower := 0
+			for _, row := range r.Rows() {
+				ratio := r.MedianRatio(row, party, peer)
+				if !math.IsNaN(ratio) {
+					ratios = append(ratios, ratio)
+				}
+				if ratio < 1 {
+					slower++
+				}
+			}
+			if len(ratios) > 0 {
+				t.add(party, peer, strconv.Itoa(len(ratios)), fmt.Sprintf("%.2f", Median(ratios)),
+					fmt.Sprintf("%.2f … %.2f", slices.Min(ratios), slices.Max(ratios)), strconv.Itoa(slower))
+			}
+		}
+	}
+	fmt.Fprintln(w)
+	t.write(w)
 }
 
 // Latencies writes a latency table: the maximum over all rounds, and the median of each percentile.

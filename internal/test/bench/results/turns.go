@@ -69,21 +69,24 @@ type line struct{ row, party string }
 
 // lines returns the table lines: rows in measured order, then targets by name.
 func (r *Run) lines() (all []line) {
-	var parties []string
-	for _, t := range r.Turns {
-		if !slices.Contains(parties, t.Party) {
-			parties = append(parties, t.Party)
-		}
-	}
-	slices.Sort(parties)
+	parties := r.listParties()
 	for _, row := range r.Rows() {
 		for _, party := range parties {
-			if l := (line{row, party}); len(r.each(l, perSecond)) > 0 {
-				all = append(all, l)
+			if r.HasTurns(row, party) {
+				all = append(all, line{row, party})
 			}
 		}
 	}
 	return all
+}
+
+// listParties returns the names of the targets, sorted.
+func (r *Run) listParties() (parties []string) {
+	for _, t := range r.Turns {
+		parties = append(parties, t.Party)
+	}
+	slices.Sort(parties)
+	return slices.Compact(parties)
 }
 
 // each returns one value from every turn of a line.
@@ -98,7 +101,7 @@ func (r *Run) each(l line, figure func(Turn) float64) (all []float64) {
 
 // ratios returns the line's throughput relative to the reference, for each round.
 func (r *Run) ratios(l line) []float64 {
-	if len(r.each(line{l.row, r.Reference}, perSecond)) == 0 {
+	if !r.HasTurns(l.row, r.Reference) {
 		return r.ratiosTo(l, r.Second)
 	}
 	return r.ratiosTo(l, r.Reference)
@@ -122,9 +125,12 @@ func (r *Run) Rows() (rows []string) {
 	return rows
 }
 
+// HasTurns reports whether a target was measured on a row.
+func (r *Run) HasTurns(row, party string) bool { return len(r.each(line{row, party}, perSecond)) > 0 }
+
 // MedianRatio returns a target's throughput on a row relative to a peer's, or NaN if either was not measured.
 func (r *Run) MedianRatio(row, party, peer string) float64 {
-	if len(r.each(line{row, party}, perSecond)) == 0 || len(r.each(line{row, peer}, perSecond)) == 0 {
+	if !r.HasTurns(row, party) || !r.HasTurns(row, peer) {
 		return math.NaN()
 	}
 	return Median(r.ratiosTo(line{row, party}, peer))

@@ -50,6 +50,19 @@ func example(cpu float64) *Run {
 	return r
 }
 
+func TestSummaryCountsOnlyTheRowsThatBothHaveRun(t *testing.T) {
+	r := &Run{Reference: "replica", Second: "redis"}
+	for row, rate := range map[string]float64{"a": 50, "b": 80, "c": 300} {
+		r.Turns = append(r.Turns, Turn{Row: row, Party: "store", PerSecond: rate}, Turn{Row: row, Party: "redis", PerSecond: 100})
+	}
+	r.Turns = append(r.Turns, Turn{Row: "d", Party: "redis", PerSecond: 100})
+	var out strings.Builder
+	r.Summarize(&out)
+	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
+	require.Equal(t, len(lines), 3)
+	require.Equal(t, strings.Join(strings.Fields(lines[2]), " "), "| store | redis | 3 | 0.80 | 0.50 … 3.00 | 2 |")
+}
+
 func TestTable(t *testing.T) {
 	var out strings.Builder
 	example(20).Table(&out)

@@ -124,7 +124,6 @@ func (h *hash) put(pairs [][]byte, expiry int64) (added int64) {
 	c := h.c
 	first, wasOrdered := nextPosition(c)
 	next, ordered := first, (wasOrdered || c.Len(0) == 0) && len(pairs) <= 2*maxListpackFields
-	const maxScratchBytes = 32 << 10
 	scratch := make([]byte, 0, 80)
 	for i := range inTreeOrder(pairs, 2, h.e) {
 		ordered = ordered && max(len(pairs[i]), len(pairs[i+1])) <= maxListpackValue
@@ -144,7 +143,7 @@ func (h *hash) put(pairs [][]byte, expiry int64) (added int64) {
 			}
 		}
 		it := tree.Item{Key: key, Value: f.append(scratch)}
-		if len(it.Value) <= maxScratchBytes { // a longer one must not outlive its copy in the tree's log
+		if len(it.Value) <= h.e.Trees.Cache.LargeBytes() { // a longer one must not outlive its copy in the tree's log
 			scratch = it.Value[:0]
 		}
 		if stored {

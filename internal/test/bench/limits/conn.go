@@ -58,9 +58,13 @@ func withConn(ctx context.Context, address string, usesTLS bool, use func(*conn)
 	return use(c)
 }
 
+// replyTimeout is the time after which a request counts as a hang. The containers share the cores, and one reply may
+// need all the work of a row, such as a dump of millions of keys.
+const replyTimeout = parallelContainers * testbed.WaitTimeout
+
 // renewDeadline gives the next reply its time.
 func (c *conn) renewDeadline() {
-	_ = c.socket.SetDeadline(time.Now().Add(testbed.WaitTimeout)) // a closed socket also fails its reads and writes
+	_ = c.socket.SetDeadline(time.Now().Add(replyTimeout)) // a closed socket also fails its reads and writes
 }
 
 // begin writes the words of a command, which has that many more arguments.

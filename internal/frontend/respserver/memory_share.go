@@ -25,6 +25,8 @@ const (
 	exemptStateBytes = 8 << 10
 	// minAllowance and maxAllowance bound memoryShare.allowance.
 	minAllowance, maxAllowance = 512, 4 << 20
+	// busyAllowances is the number of allowances that a busy connection can hold at once.
+	busyAllowances = 4
 	// maxOutboxBuffer is the largest buffer that a connection's outbox keeps.
 	maxOutboxBuffer = 64 << 10
 
@@ -123,7 +125,7 @@ func (s *Server) CountBorrowedBytes() int64 {
 
 // hasMemoryForConns reports whether that many idle connections fit into the total. Neither an index nor the clients'
 // tables take the last workShare of it. Beyond half of the router's own total, the process must also have the memory
-// now: idle connections fit there, but busy ones may not.
+// now, with room for all allowances: a pool opens its connections before it uses them.
 func (s *Server) hasMemoryForConns(count int) bool {
 	own, m := s.cfg.Settings.Core.TotalBytes, &s.memory
 	bytes := int64(count)*idleConnectionBytes + m.tls.Load()
@@ -131,7 +133,8 @@ func (s *Server) hasMemoryForConns(count int) bool {
 	if bytes > max(room, own/workShare) {
 		return false
 	}
-	return own == 0 || bytes <= own/2 || heaproom.HasRoom()
+	growth := busyAllowances * (m.total.Load() / allowanceShare)
+	return own == 0 || bytes <= own/2 || heaproom.HasRoom(growth)
 }
 
 // ShareMemory takes step.Effects.TotalBytes and FreeBytes, and fits the budgets for requests and commands to them. The

@@ -8,6 +8,8 @@ import (
 	"github.com/distributedstorage/ds/internal/command/script"
 	"github.com/distributedstorage/ds/internal/frontend/pubsub"
 	"github.com/distributedstorage/ds/internal/frontend/resp"
+	"github.com/distributedstorage/ds/internal/sys/heaproom"
+	"github.com/distributedstorage/ds/internal/sys/hostfs"
 	"github.com/distributedstorage/ds/internal/test/require"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
@@ -133,6 +135,20 @@ func TestConnectionsFollowTotal(t *testing.T) {
 	dial(t, s).want("-ERR max number of clients reached")
 	wantClosed(t, events, reasonMemoryLimit)
 	s.ShareMemory(2*fitting*idleConnectionBytes, 0)
+	dial(t, s).expect("PING", "+PONG")
+}
+
+// A pool opens its connections before it uses them, so the heap does not show yet what they will hold.
+func TestIdleConnectionsLeaveRoomForTheirWork(t *testing.T) {
+	const limit = 64 << 30 // far above the heap of the tests
+	setLimit := func(bytes int64) { heaproom.SetLimit(hostfs.MemoryLimit{Bytes: bytes, Source: hostfs.FromMachine}, 0) }
+	setLimit(limit)
+	defer setLimit(1 << 50)
+	s := startPortWithTotal(t, 2*idleConnectionBytes) // only the first connection needs no free memory
+	s.ShareMemory(limit/busyAllowances*allowanceShare, 0)
+	dial(t, s).expect("PING", "+PONG")
+	dial(t, s).want("-ERR max number of clients reached")
+	s.ShareMemory(limit/busyAllowances*allowanceShare/2, 0)
 	dial(t, s).expect("PING", "+PONG")
 }
 

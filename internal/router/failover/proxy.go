@@ -37,7 +37,7 @@ func (r *Router) admitClient(conn net.Conn, port raftnode.Port) {
 	remedy := "raise the limit of open files (ulimit -n)"
 	switch routed := r.routing.Add(1); {
 	case int(routed) > max(1, config.MaxClientsByFileLimit()/2):
-	case routed > unmeasuredClients && !heaproom.HasRoom():
+	case routed > unmeasuredClients && !heaproom.HasRoom(0):
 		remedy = "raise the memory limit"
 	default:
 		r.sentinel.Trim()

@@ -108,11 +108,11 @@ func MeasureContainer() (hostfs.ContainerMemory, bool) {
 	return memory, isLimited
 }
 
-// HasRoom reports whether the live heap fits below the ceiling, beside the sockets and the other processes. It may wait
-// for a garbage collection.
-func HasRoom() bool {
+// HasRoom reports whether the live heap can grow by that many bytes below the ceiling, beside the sockets and the other
+// processes. It may wait for a garbage collection.
+func HasRoom(growth int64) bool {
 	c := processCeiling.Load()
-	if c == nil || c.fitsLiveHeap() {
+	if c == nil || c.hasRoom(growth) {
 		return true
 	}
 	c.mu.Lock()
@@ -121,14 +121,12 @@ func HasRoom() bool {
 		runtime.GC()
 		c.mu.recountedAt = time.Now()
 	}
-	return c.fitsLiveHeap()
+	return c.hasRoom(growth)
 }
 
-func (c *ceiling) fitsLiveHeap() bool { return c.fits(MeasureLiveHeap()) }
-
-// fits reports whether a live heap of that many bytes stays below the ceiling.
-func (c *ceiling) fits(live int64) bool {
-	return CountNeededBytes(live, c.limit)+c.countOutsideBytes() <= c.countUsableBytes()
+// hasRoom is HasRoom as of the latest garbage collection.
+func (c *ceiling) hasRoom(growth int64) bool {
+	return CountNeededBytes(MeasureLiveHeap()+growth, c.limit)+c.countOutsideBytes() <= c.countUsableBytes()
 }
 
 func (c *ceiling) countSocketBytes() int64 { return c.sockets.Load() * socketBytes }
@@ -161,7 +159,7 @@ func (c *ceiling) enforce() {
 	defer c.mu.Unlock()
 	c.refreshNeighborsLocked()
 	c.collectIfNeededLocked()
-	c.isTight.Store(!c.fits(MeasureLiveHeap() + c.limit/burstShare))
+	c.isTight.Store(!c.hasRoom(c.limit / burstShare))
 	c.nextCheck.Store(int64(time.Since(c.origin) + checkInterval))
 }
 

@@ -67,7 +67,7 @@ func TestMediumAllocationWaitsAtTheCeiling(t *testing.T) {
 
 func hasRoomBesideSockets(mib int) bool {
 	SetSockets(int64(mib) << 20 / socketBytes)
-	return HasRoom()
+	return HasRoom(0)
 }
 
 func TestSocketsCauseACollection(t *testing.T) {
@@ -95,6 +95,8 @@ func TestHasRoomCountsLiveHeapAndKernel(t *testing.T) {
 	require.Equal(t, hasRoom(90, 8), false)
 	processCeiling.Load().mu.recountedAt = time.Time{}
 	require.Equal(t, hasRoomBesideSockets(8), true) // that heap has become garbage
+	require.Equal(t, HasRoom(80<<20), true)
+	require.Equal(t, HasRoom(90<<20), false)
 }
 
 func TestGrowthOfNeighborsCausesACollection(t *testing.T) {

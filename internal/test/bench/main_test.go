@@ -175,6 +175,12 @@ func TestLosses(t *testing.T) {
 	}
 }
 
+// TestStarts is a smoke test. The benchmark fails if a target returns with other keys.
+func TestStarts(t *testing.T) {
+	difftest.Need(t, "redis-server", "redis-server")
+	runBench(t, "start")
+}
+
 // TestNeighbours is a smoke test of all rows. The fast links keep it short.
 func TestNeighbours(t *testing.T) {
 	difftest.Need(t, "redis-server", "redis-server")

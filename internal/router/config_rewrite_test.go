@@ -77,6 +77,17 @@ func TestRewriteChangesOnlyItsDirectives(t *testing.T) {
 	r.expect("", "CONFIG GET timeout maxmemory lua-time-limit", "map[lua-time-limit:0 maxmemory:2048 timeout:700]")
 }
 
+func TestRewriteHidesAPasswordFromOtherUsers(t *testing.T) {
+	r := startConfigured(t, "timeout 400\n")
+	require.NoError(t, os.Chmod(r.path, 0o664))
+	r.send("", "CONFIG SET requirepass secret")
+	r.send("secret", "CONFIG REWRITE")
+	r.expectFile("timeout 400\nrequirepass secret\n")
+	info, err := os.Stat(r.path)
+	require.NoError(t, err)
+	require.Equal(t, info.Mode().Perm(), 0o660)
+}
+
 func TestChangeAfterRewriteSurvivesRestart(t *testing.T) {
 	for _, flags := range [][]string{nil, {"--idle-timeout", "400", "--requirepass", "first"}} {
 		r := startConfigured(t, "timeout 400\nrequirepass first\n", flags...)

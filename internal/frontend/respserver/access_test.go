@@ -53,7 +53,9 @@ func TestProtectedMode(t *testing.T) {
 	}
 	expect("127.0.0.1", false)
 	expect("::1", false)
-	expect("192.0.2.1", true)
+	for _, ip := range []string{"192.0.2.1", "10.0.0.5", "172.17.0.1", "192.168.1.5", "fd00::5", "fe80::5"} {
+		expect(ip, true)
+	}
 	set("requirepass", "password")
 	expect("192.0.2.1", false)
 	set("requirepass", "")

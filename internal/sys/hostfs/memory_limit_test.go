@@ -32,6 +32,7 @@ func TestOrderOfMemoryLimits(t *testing.T) {
 func TestLimitOfAnECSTask(t *testing.T) {
 	for reply, want := range map[string]int64{
 		`{"Family": "cache", "Limits": {"CPU": 0.25, "Memory": 512}, "Containers": [{"Limits": {"Memory": 0}}]}`: 512 << 20,
+		`{"Limits": {"Memory": 4096}}`: 4 << 30, `{"Limits": {"Memory": 122880}}`: 120 << 30,
 		`{"Family": "cache"}`: 0, `{"Limits": {"Memory": -1}}`: 0,
 	} {
 		var requests atomic.Int32

@@ -8,6 +8,16 @@ import (
 	"github.com/distributedstorage/ds/internal/test/require"
 )
 
+func TestCgroupMemoryBeyond32Bits(t *testing.T) {
+	root := t.TempDir()
+	require.NoError(t, os.CopyFS(root, fstest.MapFS{
+		"a/memory.max":  {Data: []byte("68719476736\n")},
+		"a/memory.stat": {Data: []byte("anon 21474836480\nsock 4294967296\nshmem 8589934592\n")},
+	}))
+	got, _ := findCgroup(root, "0::/a\n").describe(MemoryLimit{64 << 30, FromCgroup})
+	require.Equal(t, got, ContainerMemory{64 << 30, 32 << 30})
+}
+
 func TestReadCgroupMemory(t *testing.T) {
 	const v1, v2 = "rss 1\ntotal_cache 30\ntotal_rss 60\ntotal_rss_huge 2\ntotal_shmem 5\n", "anon 60\nfile 30\nsock 2\nshmem 5\nanon_thp 4\n"
 	const hybrid = "5:cpu,cpuacct:/other\n4:memory:/docker/c\n0::/docker/c\n"

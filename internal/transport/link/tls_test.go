@@ -78,6 +78,8 @@ func TestOpenEncryptsLinksThatLeaveTheLoopback(t *testing.T) {
 		want    bool
 	}{
 		{byDefault, "192.0.2.1", true}, {byDefault, "2001:db8::1", true},
+		{byDefault, "10.0.0.5", true}, {byDefault, "172.18.0.2", true}, {byDefault, "192.168.1.5", true},
+		{byDefault, "100.64.0.5", true}, {byDefault, "fd00::5", true}, {byDefault, "fe80::5", true},
 		{byDefault, "127.0.0.2", false}, {byDefault, "::1", false},
 		{EncryptAll, "127.0.0.1", true}, {EncryptNone, "192.0.2.1", false},
 	} {

@@ -87,6 +87,22 @@ func TestInputBufferOfLargeValueIsReleased(t *testing.T) {
 	runtime.KeepAlive(r)
 }
 
+// The core copies a long member several times within one step, while it holds the batch.
+func TestPackedMemberDoesNotKeepItsInputBuffer(t *testing.T) {
+	r := newRig(nil)
+	request := slices.Concat(encodeCommand("HSET", "a", "field", strings.Repeat("v", maxConsumedBytes)), encodeCommand("PEXPIRE", "a", "1000"))
+	last := maxConsumedBytes
+	r.s.Feed(request[:1], nil)
+	r.s.Feed(request[1:last], nil)
+	buffer := weak.Make(&r.s.input.buf[0])
+	batch := r.s.Feed(request[last:], nil)
+	if runtime.GC(); buffer.Value() != nil {
+		t.Error("the batch still refers to the buffer")
+	}
+	expect(t, string(batch[0].Key), "a")
+	runtime.KeepAlive(r)
+}
+
 func TestTooManyKeysNeverReachTheCore(t *testing.T) {
 	const keys = 10
 	r := newRig(func(l *Limits) { l.MaxTransaction = keys * statementKeyBytes })

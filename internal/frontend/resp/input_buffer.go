@@ -139,6 +139,9 @@ func (b *inputBuffer) detachLargeValues(batch []step.Input) bool {
 	}
 	if rest := b.unparsed(); len(rest) <= large {
 		b.buf, b.start = append([]byte(nil), rest...), 0
+		for i := range batch { // if the values are packed copies, only the keys would keep the buffer alive
+			batch[i].Key = bytes.Clone(batch[i].Key)
+		}
 		return true
 	}
 	for i := range batch {

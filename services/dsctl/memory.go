@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"slices"
 
@@ -31,6 +32,7 @@ func takeMemoryShare(command string) {
 	if isShared {
 		hostfs.MarkAsTool(isRoutersChild() || slices.Contains(heavyCommands, command))
 		hostfs.DisableCodeReadahead(limit.Bytes)
+		runtime.MemProfileRate = 0 // no tool serves a heap profile, whose table takes up to 2 MiB
 	}
 	if command != "indexer" { // its router gives it a limit
 		debug.SetMemoryLimit(countShareBytes(limit.Bytes, debug.SetMemoryLimit(-1), isShared))

@@ -197,7 +197,7 @@ func (c *Conn) chargeStateLocked(bytes int) {
 // trimBuffersLocked limits the buffers that the connection keeps for reuse to twice its allowance.
 func (c *Conn) trimBuffersLocked() {
 	bytes := 2 * int(c.server.memory.allowance.Load())
-	c.mu.session.TrimBuffers(bytes)
+	c.mu.session.TrimBuffers(heaproom.LimitReuse(bytes))
 	if outbox := min(maxOutboxBuffer, bytes/4); outbox != c.mu.outboxBuffer {
 		c.mu.outboxBuffer = outbox
 		c.out.SetMaxIdleBuffer(outbox)

@@ -69,7 +69,7 @@ func TestDigestsAreSampled(t *testing.T) {
 	compare := func() {
 		frames := p.send(wire.Frame{Type: wire.Digest, RequestID: 9, Count: kv.Partitions}).frames()
 		require.Success(t)(p.session.Handle(frames, 0, &p.out))
-		p.out.Reset()
+		p.out = replica.Responses{}
 	}
 	for range kv.Partitions {
 		compare()

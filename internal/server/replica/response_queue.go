@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/distributedstorage/ds/internal/kv/wire"
@@ -8,7 +9,7 @@ import (
 
 const (
 	maxRetainedBytes = 1 << 20 // larger buffers are not kept for reuse
-	maxFreeBytes     = 2 << 20 // of all free groups
+	maxFreeBuffers   = 2       // all free groups together have as many bytes as that many of the longest buffers
 	maxFreeGroups    = 64
 )
 
@@ -23,6 +24,7 @@ type Queue struct {
 	groups     []*group
 	free       []*group
 	freeBytes  int             // capacity of their buffers
+	reuseBytes int             // see LimitReuse; 0 = maxRetainedBytes
 	large      []LargeResponse // released, waiting for TakeLarge
 	count      int
 	bytes      int
@@ -72,7 +74,7 @@ func (q *Queue) Add(a *Responses) {
 	}
 	q.count += len(a.items) + len(a.large)
 	q.bytes += len(a.buf)
-	a.Reset()
+	a.resetKeeping(q.countReuseBytes())
 }
 
 // Release appends to dst the responses whose LSN is at most durable. Those with large values are returned
@@ -136,6 +138,16 @@ func (q *Queue) groupFor(lsn LSN) *group {
 	return g
 }
 
+// LimitReuse sets the length of the longest buffer that is kept for reuse, by the queue and by the batches that it adds.
+func (q *Queue) LimitReuse(bytes int) {
+	q.reuseBytes = bytes
+	if q.freeBytes > maxFreeBuffers*bytes {
+		q.free, q.freeBytes = nil, 0
+	}
+}
+
+func (q *Queue) countReuseBytes() int { return cmp.Or(q.reuseBytes, maxRetainedBytes) }
+
 func (q *Queue) allocGroup() *group {
 	n := len(q.free)
 	if n == 0 {
@@ -148,7 +160,8 @@ func (q *Queue) allocGroup() *group {
 }
 
 func (q *Queue) recycle(g *group) {
-	if cap(g.buf) > min(maxRetainedBytes, maxFreeBytes-q.freeBytes) || len(q.free) == maxFreeGroups {
+	longest := q.countReuseBytes()
+	if cap(g.buf) > min(longest, maxFreeBuffers*longest-q.freeBytes) || len(q.free) == maxFreeGroups {
 		return
 	}
 	q.freeBytes += cap(g.buf)

@@ -20,7 +20,16 @@ func TestQueueRetainsLittleAfterBurst(t *testing.T) {
 	for _, g := range q.free {
 		retained += cap(g.buf)
 	}
-	if retained == 0 || retained > maxFreeBytes || retained != q.freeBytes {
+	if retained == 0 || retained > maxFreeBuffers*maxRetainedBytes || retained != q.freeBytes {
 		t.Errorf("%d bytes are retained, and %d are counted", retained, q.freeBytes)
+	}
+
+	q.LimitReuse(1000)
+	var a Responses
+	a.buf = append(wire.AppendUnsealed(nil, &wire.Frame{Type: wire.ReadReply}), make([]byte, 1000)...)
+	a.finishResponse(1)
+	q.Add(&a)
+	if q.Release(1, nil); len(q.free) > 0 || q.freeBytes > 0 || cap(a.buf) > 0 {
+		t.Errorf("under a lower limit, %d groups and a batch of %d bytes are retained", len(q.free), cap(a.buf))
 	}
 }

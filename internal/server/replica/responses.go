@@ -30,9 +30,9 @@ func (a *Responses) Bytes() int { return len(a.buf) + a.bytes }
 // Len returns the number of responses.
 func (a *Responses) Len() int { return len(a.items) + len(a.large) }
 
-// Reset empties the batch. It keeps the buffer for reuse, unless that has grown large.
-func (a *Responses) Reset() {
-	if cap(a.buf) > maxRetainedBytes {
+// resetKeeping empties the batch. It keeps the buffer for reuse, unless that is longer than that many bytes.
+func (a *Responses) resetKeeping(bytes int) {
+	if cap(a.buf) > bytes {
 		a.buf = nil
 	}
 	clear(a.large)

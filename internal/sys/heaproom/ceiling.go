@@ -92,6 +92,15 @@ func IsTight() bool {
 	return c != nil && c.isTight.Load()
 }
 
+// LimitReuse returns the size up to which a buffer may be kept for reuse, given the usual one. A busy store has a dozen
+// such buffers, which together take as much as the copies of a long value in a small container.
+func LimitReuse(usualBytes int) int {
+	if IsTight() {
+		return min(usualBytes, mediumBytes)
+	}
+	return usualBytes
+}
+
 // SetSockets records how many connections this process has open.
 func SetSockets(count int64) {
 	if c := processCeiling.Load(); c != nil {

@@ -36,12 +36,15 @@ func TestCeilingCollectsOnlyGrowth(t *testing.T) {
 // The archiver's backlog must give way before a long value arrives, not once the container is above the ceiling.
 func TestContainerIsTightBeforeItReachesTheCeiling(t *testing.T) {
 	c := &ceiling{limit: 128 << 20, measure: func() int64 { return 0 }}
+	defer processCeiling.Store(processCeiling.Swap(c))
 	runtime.GC()
 	free := c.countUsableBytes() - CountNeededBytes(MeasureLiveHeap(), c.limit)
 	for _, left := range []int64{32 << 20, 8 << 20, 24 << 20} {
 		c.neighbors.Store(free - left)
 		c.enforce()
-		require.Equal(t, c.isTight.Load(), left < 16<<20)
+		require.Equal(t, IsTight(), left < 16<<20)
+		require.Equal(t, LimitReuse(1<<20) < 1<<20, left < 16<<20)
+		require.Equal(t, LimitReuse(100), 100)
 	}
 }
 

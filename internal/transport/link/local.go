@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/distributedstorage/ds/internal/sys/heaproom"
 	"github.com/distributedstorage/ds/internal/transport/netpoll"
 )
 
@@ -85,7 +86,11 @@ func (l *Local) Read(b []byte) (int, error) {
 	case unread == localCapacity:
 		p.signalRoom()
 	}
-	return p.mu.unread.Read(b)
+	n, err := p.mu.unread.Read(b)
+	if capacity := p.mu.unread.Cap(); p.mu.unread.Len() == 0 && capacity > heaproom.LimitReuse(capacity) {
+		p.mu.unread = bytes.Buffer{}
+	}
+	return n, err
 }
 
 // TryWrite implements tryWriter. After the peer's Close it drops the data: an error would make the Outbox

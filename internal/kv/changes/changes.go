@@ -12,6 +12,10 @@ import (
 // Format is the version of the feed's format, which a reader names when it opens the feed.
 const Format = 1
 
+// ShortReadBytes is the length at which a router that lacks memory ends a reply. A reader that gets as much must expect
+// more.
+const ShortReadBytes = 128 << 10
+
 // The codes of the errors of DS FEED.
 const (
 	CodeClosed  = "FEEDCLOSED"  // open the feed again

@@ -20,6 +20,8 @@ const (
 	growthShare, minGrowth = 4, 1 << 20
 	// The copies of a value of the default --max-value take 1/burstShare of the limit.
 	burstShare = 32 / burstCopies
+	// tightReuseBytes is the longest buffer that is kept for reuse in a tight container.
+	tightReuseBytes = 256 << 10
 	// checkInterval is too short for a process to allocate its margin.
 	checkInterval = 2 * time.Millisecond
 	// recountInterval is the least time between the collections that HasRoom causes.
@@ -96,7 +98,7 @@ func IsTight() bool {
 // such buffers, which together take as much as the copies of a long value in a small container.
 func LimitReuse(usualBytes int) int {
 	if IsTight() {
-		return min(usualBytes, mediumBytes)
+		return min(usualBytes, tightReuseBytes)
 	}
 	return usualBytes
 }

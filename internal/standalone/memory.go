@@ -50,7 +50,7 @@ func (m memoryPlan) keyBytes(taken int64) int64 {
 func (m memoryPlan) loanMarginBytes() int64 { return int64(max(0, maxSmall-m) / 32 * 3) }
 
 // archiverBytes returns the memory for the process that writes an archive, or follows it in a standby. It
-// is the share that dsctl takes beside a store, up to what that process usually needs.
+// is what dsctl takes beside a store with its runtime, up to what that process usually needs.
 func (m memoryPlan) archiverBytes() int64 { return int64(min(m/8, 96<<20)) }
 
 // feedBytes limits the changes that wait for the archiver in the router. Beyond it, the archiver catches up by a scan.

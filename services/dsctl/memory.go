@@ -12,8 +12,9 @@ import (
 	bytesize "github.com/distributedstorage/ds/internal/sys/size"
 )
 
-// sharedPart is the fraction of the memory limit that a tool takes beside a store.
-const sharedPart = 8
+// sharedPart is the fraction of the memory limit that a tool takes beside a store. With its runtime, the process
+// then needs about an eighth.
+const sharedPart = 10
 
 // heavyCommands move values in or out of the store.
 var heavyCommands = []string{"backup", "restore", "copy"}

@@ -2,6 +2,7 @@ package image
 
 import (
 	"context"
+	"runtime"
 
 	"github.com/distributedstorage/ds/internal/ops/config"
 	"github.com/distributedstorage/ds/internal/standalone"
@@ -13,6 +14,10 @@ import (
 
 // minMemoryForHugePages is the limit from which the margin is large enough for the memory that huge pages waste.
 const minMemoryForHugePages = 1 << 30
+
+// Up to maxUnprofiledMemory, a full store needs the 2 MiB that the heap profile takes. It is then recorded only if
+// GODEBUG sets another rate than defaultProfileRate.
+const maxUnprofiledMemory, defaultProfileRate = 128 << 20, 512 << 10
 
 // Serve prepares the process' memory and log, and runs a store in it.
 func Serve(ctx context.Context, settings config.Standalone, started func(context.Context, *standalone.Store) error) error {
@@ -27,6 +32,9 @@ func Serve(ctx context.Context, settings config.Standalone, started func(context
 	}
 	if settings.Memory < minMemoryForHugePages {
 		heaproom.DisableHugePages()
+	}
+	if settings.Memory <= maxUnprofiledMemory && runtime.MemProfileRate == defaultProfileRate {
+		runtime.MemProfileRate = 0
 	}
 	go idlegc.Run(ctx)
 	go orphans.Collect(ctx)

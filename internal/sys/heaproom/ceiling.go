@@ -22,6 +22,8 @@ const (
 	burstShare = 32 / burstCopies
 	// tightReuseBytes is the longest buffer that is kept for reuse in a tight container.
 	tightReuseBytes = 256 << 10
+	// minProcessBytes is the least memory of an archiver or a tool. A health check takes less.
+	minProcessBytes = 8 << 20
 	// checkInterval is too short for a process to allocate its margin.
 	checkInterval = 2 * time.Millisecond
 	// recountInterval is the least time between the collections that HasRoom causes.
@@ -95,9 +97,10 @@ func IsTight() bool {
 }
 
 // LimitReuse returns the size up to which a buffer may be kept for reuse, given the usual one. A busy store has a dozen
-// such buffers, which together take as much as the copies of a long value in a small container.
+// such buffers, which together take as much as the copies of a long value in a small container. It needs that memory only
+// beside another process. Alone, it would merely make more garbage.
 func LimitReuse(usualBytes int) int {
-	if IsTight() {
+	if IsTight() && CountNeighborBytes() >= minProcessBytes {
 		return min(usualBytes, tightReuseBytes)
 	}
 	return usualBytes

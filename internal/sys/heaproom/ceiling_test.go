@@ -46,6 +46,11 @@ func TestContainerIsTightBeforeItReachesTheCeiling(t *testing.T) {
 		require.Equal(t, LimitReuse(1<<20) < 1<<20, left < 16<<20)
 		require.Equal(t, LimitReuse(100), 100)
 	}
+	c.neighbors.Store(0)
+	c.sockets.Store(free / socketBytes)
+	c.enforce()
+	require.Equal(t, IsTight(), true)
+	require.Equal(t, LimitReuse(1<<20), 1<<20) // the store is alone
 }
 
 func TestMeasureAnonymous(t *testing.T) {

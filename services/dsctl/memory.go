@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"slices"
 
+	"github.com/distributedstorage/ds/internal/sys/heaproom"
 	"github.com/distributedstorage/ds/internal/sys/hostfs"
 	bytesize "github.com/distributedstorage/ds/internal/sys/size"
 )
@@ -38,6 +39,15 @@ func takeMemoryShare(command string) {
 	if command != "indexer" { // its router gives it a limit
 		debug.SetMemoryLimit(countShareBytes(limit.Bytes, debug.SetMemoryLimit(-1), isShared))
 	}
+}
+
+// countFreeBytes returns the memory that is free in the container, or math.MaxInt64 if that has no limit.
+func countFreeBytes() int64 {
+	memory, isLimited := heaproom.MeasureContainer()
+	if !isLimited {
+		return math.MaxInt64
+	}
+	return memory.Free
 }
 
 // countShareBytes returns the part of a memory limit that a command's heap may take. explicit is GOMEMLIMIT, or

@@ -76,7 +76,8 @@ func (f *sourceFlags) options(s *session, bar *phasedProgress) transfer.Options 
 		Loading:   func(done, all int64) { bar.showPhase("members", done, all) },
 		Progress:  func(done, all int64) { bar.showPhase("keys", done, all) },
 
-		LoadingString: func(done, all int64) { bar.showPhase("bytes", done, all) },
+		LoadingString:  func(done, all int64) { bar.showPhase("bytes", done, all) },
+		CountFreeBytes: countFreeBytes,
 	}
 }
 

@@ -179,6 +179,7 @@ func (c *collectionLoader) beginLoad(r *dump.Record) (_ *staging.Load, err error
 	exec := func(commands ...[]string) ([]respcodec.Reply, error) {
 		if slices.ContainsFunc(commands, c.hasLongWord) { // a store in the same container is about to need the memory
 			debug.FreeOSMemory()
+			c.archiver.before(measureCommands(commands))
 		}
 		return c.conn.CallAll(new(respclient.Pipeline).AddAll(commands))
 	}

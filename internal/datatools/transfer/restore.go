@@ -37,6 +37,7 @@ type restoration struct {
 	to              Address
 	in              *input
 	ledger          *ledger
+	archiver        archiverWait
 	batch           dump.Limit // of a command that adds members
 	stringLimits    respclient.StringLimits
 	content         fileStats
@@ -70,6 +71,7 @@ func Restore(ctx context.Context, a Address, path string, replace bool, o Option
 // that is damaged or exceeds a limit of the store.
 func RestoreFrom(ctx context.Context, a Address, from Source, p Policy, o Options) (Restored, error) {
 	r := &restoration{Options: o.withWindow(), to: a, in: &input{Options: o, source: from}, Policy: p, ledger: new(ledger)}
+	r.archiver = archiverWait{ctx: ctx, to: a, countFreeBytes: o.CountFreeBytes, limit: maxArchiverWait}
 	if err := r.check(ctx); err != nil {
 		return Restored{}, fmt.Errorf("%w. Nothing was restored", err)
 	}

@@ -28,6 +28,9 @@ type Options struct {
 	WindowBytes int                   // limits the memory for the writes that a restore has in progress; 0 = see withWindow
 	Omits       func(key []byte) bool // unless nil, selects keys that a restore or replay does not write
 
+	// CountFreeBytes, unless it is nil, returns the free memory of a container that a restore may share with the store.
+	CountFreeBytes func() int64
+
 	Progress  func(done, all int64) // called after each page with the keys done and the total
 	Verifying func(read int64)      // unless nil, called with the progress of the first pass over a source
 	Loading   func(done, all int64) // unless nil, called with the members of a large collection that is restored

@@ -43,6 +43,9 @@ func (r *restoration) awaitWindow(l loader, bytes int) error {
 	if bytes > hugeWindows*r.WindowBytes {
 		debug.FreeOSMemory()
 	}
+	if bytes > r.WindowBytes && err == nil {
+		r.archiver.before(bytes)
+	}
 	return err
 }
 

@@ -137,16 +137,16 @@ func (m *modelState) expireFields(c *searchCall, keys KeySet, try func(*modelSta
 			}
 		}
 		if len(due) > 0 {
-			return m.chooseWindows(k, due, c.passedWindows(v.members), nil, nil, func(next *modelState) bool { return next.expireFields(c, keys>>(k+1)<<(k+1), try) })
+			return m.chooseWindows(k, due, c.passedWindows(k, v.members), nil, nil, func(next *modelState) bool { return next.expireFields(c, keys>>(k+1)<<(k+1), try) })
 		}
 	}
 	return try(m)
 }
 
-// passedWindows returns the windows of a hash that have certainly passed for good once c has its reply: those
+// passedWindows returns the windows of hash k that have certainly passed for good once c has its reply: those
 // that ended before c, if the reply depends on one of their fields. A field that no client has seen expire
 // returns if the router restarts with an earlier clock.
-func (c *searchCall) passedWindows(fields []member) (passed []window) {
+func (c *searchCall) passedWindows(k int, fields []member) (passed []window) {
 	if c.Aborted || c.Starved {
 		return nil // its commands did not run
 	}
@@ -157,7 +157,8 @@ func (c *searchCall) passedWindows(fields []member) (passed []window) {
 	allEnded := !slices.ContainsFunc(fields, func(field member) bool { return !ended(field) })
 	for _, field := range fields {
 		reads := func(s Statement) bool {
-			return slices.Contains([]string{"hgetall", "hlen", "dump"}, s.Argv[0]) || slices.Contains(s.Argv[1:], field.name)
+			readsAll := slices.Contains([]string{"hgetall", "hlen", "dump"}, s.Argv[0])
+			return s.Keys()>>k&1 == 1 && (readsAll || slices.Contains(s.Argv[1:], field.name))
 		}
 		if w, _ := field.window(); ended(field) && (allEnded || c.Watched || slices.ContainsFunc(c.Statements, reads)) {
 			passed = append(passed, w)

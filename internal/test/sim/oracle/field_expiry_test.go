@@ -36,3 +36,25 @@ func TestFieldExpiryHistories(t *testing.T) {
 		}
 	}
 }
+
+// A field that no client has seen expire returns if the router restarts with an earlier clock.
+func TestFieldReturnsUnlessACallHasReadIt(t *testing.T) {
+	for key, valid := range map[string]bool{"c0": false, "c1": true} {
+		var h CollectionHistory
+		add := func(at int64, answers []string, commands ...string) {
+			c := &CollectionCall{Answers: answers, Began: int64(2 * len(h.Calls)), Low: at, High: at}
+			c.Ended = c.Began + 1
+			for _, command := range commands {
+				c.Statements = append(c.Statements, Statement{Argv: strings.Fields(command)})
+			}
+			h.Calls = append(h.Calls, c)
+		}
+		add(0, []string{"1"}, "hset c0 a 1")
+		add(10, []string{"1"}, "hsetex c0 px 30 fields 1 b 2")
+		add(50, []string{"nil", "1"}, "hget "+key+" b", "hget c0 a")
+		add(20, []string{"2"}, "hget c0 b")
+		if err := h.CheckLinearizable(); (err == nil) != valid {
+			t.Errorf("after a read of the field in %s: %v", key, err)
+		}
+	}
+}

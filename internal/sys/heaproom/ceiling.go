@@ -97,8 +97,8 @@ func IsTight() bool {
 }
 
 // LimitReuse returns the size up to which a buffer may be kept for reuse, given the usual one. A busy store has a dozen
-// such buffers, which together take as much as the copies of a long value in a small container. It needs that memory only
-// beside another process. Alone, it would merely make more garbage.
+// such buffers, which together take as much as the copies of a long value in a small container. It needs that memory
+// only beside another process. Alone, it would merely make more garbage.
 func LimitReuse(usualBytes int) int {
 	if IsTight() && CountNeighborBytes() >= minProcessBytes {
 		return min(usualBytes, tightReuseBytes)

@@ -264,7 +264,8 @@ func (c *planRun) observeStore(o *observation) (err error) {
 	if err != nil {
 		return err
 	}
-	o.now = parseTime(replies[1])
+	now, _ := respclient.ParseTime(replies[1]) // CallAll has reported a refusal
+	o.now = now.UnixMilli()
 	if replies[0].IsNull() {
 		return nil
 	}

@@ -56,17 +56,25 @@ func (i Info) CountKeys() (keys int64, lastDB int) {
 	return keys, lastDB
 }
 
+// ParseTime returns the time in a reply to TIME, or false for a refusal.
+func ParseTime(r respcodec.Reply) (time.Time, bool) {
+	if len(r.Items) != 2 {
+		return time.Time{}, false
+	}
+	return time.Unix(ToInt(r.Items[0].Text), 1000*ToInt(r.Items[1].Text)), true
+}
+
 // MeasureClock returns how far the server's clock is ahead of the local one, and the round trip that bounds
 // the error. Both are 0 if the server forbids TIME.
 func (c *Conn) MeasureClock() (offset, uncertainty time.Duration, err error) {
 	for range 3 {
 		sent := time.Now()
-		now, err := c.Ask("TIME")
-		if len(now.Items) != 2 {
+		reply, err := c.Ask("TIME")
+		at, ok := ParseTime(reply)
+		if !ok {
 			return 0, 0, err
 		}
 		if took := max(time.Since(sent), 1); uncertainty == 0 || took < uncertainty {
-			at := time.Unix(ToInt(now.Items[0].Text), 1000*ToInt(now.Items[1].Text))
 			offset, uncertainty = at.Sub(sent.Add(took/2)), took
 		}
 	}

@@ -45,11 +45,11 @@ func awaitRestorePoint(ctx context.Context, to Address) bool {
 		return false
 	}
 	defer conn.Close()
-	now, err := conn.Call("TIME")
-	if err != nil || len(now.Items) != 2 {
+	clock, _ := conn.Call("TIME")
+	now, ok := respclient.ParseTime(clock)
+	if !ok {
 		return false
 	}
-	millis := respclient.ToInt(now.Items[0].Text)*1000 + respclient.ToInt(now.Items[1].Text)/1000
 	for {
 		var archive health.Archive
 		reply, err := conn.Call("DS", "ARCHIVE", "STATUS")
@@ -57,7 +57,7 @@ func awaitRestorePoint(ctx context.Context, to Address) bool {
 			return false
 		}
 		switch {
-		case archive.Newest > millis:
+		case archive.Newest > now.UnixMilli():
 			return true
 		case archive.Newest == 0, archive.Following: // it makes no points at present
 			return false

@@ -16,5 +16,8 @@ func DeleteEntry[K comparable, V any](m *map[K]V, peak *MapPeak, key K) {
 		dense := make(map[K]V, left)
 		maps.Copy(dense, *m)
 		*m, *peak = dense, left
+		if left > minRebuiltPeak/sparseShare { // this copy must not stay either
+			*peak = max(left, minRebuiltPeak)
+		}
 	}
 }

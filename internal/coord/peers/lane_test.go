@@ -54,3 +54,20 @@ func TestSlowCallDoesNotFillLane(t *testing.T) {
 		l.complete(l.push(Call{}))
 	}
 }
+
+func TestLaneShrinksAfterBurst(t *testing.T) {
+	const burst = 8 * maxIdleCalls
+	l := Lane{First: 1, Next: 1}
+	for range burst {
+		l.push(Call{})
+	}
+	for id := uint64(1); id < burst; id++ {
+		l.complete(id)
+	}
+	for range burst {
+		l.complete(l.push(Call{}))
+	}
+	if cap(l.calls) > maxIdleCalls || l.complete(burst) == nil {
+		t.Errorf("capacity %d, with %d calls", cap(l.calls), l.Length())
+	}
+}

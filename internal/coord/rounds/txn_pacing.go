@@ -128,6 +128,9 @@ func (c *Txns) advanceWindow(w *window) {
 			return
 		}
 		w.backlog[0], w.backlog = pacedOp{}, w.backlog[1:] // a stale pointer would keep its chunk of the slab
+		if len(w.backlog) == 0 {                           // an empty slice would keep its whole array
+			w.backlog = nil
+		}
 		c.enterWindow(w, p)
 	}
 }

@@ -89,10 +89,9 @@ func (c *Journal) emitDeferred() {
 		}
 		e.JournalBytes, c.emitted = append(e.JournalBytes, d.bytes...), true
 	}
-	d.ops, d.bytes, d.ended = d.ops[:0], d.bytes[:0], d.ended[:0]
-	if cap(d.bytes) > maxIdleDeferredBytes {
-		d.ops, d.bytes = nil, nil
-	}
+	d.ops = kv.DropIfLarger(d.ops[:0], maxIdleDeferredBytes)
+	d.bytes = kv.DropIfLarger(d.bytes[:0], maxIdleDeferredBytes)
+	d.ended = kv.DropIfLarger(d.ended[:0], maxIdleDeferredBytes)
 }
 
 // maxIdleDeferredBytes is the largest buffer that is kept for reuse. No budget counts it.

@@ -27,8 +27,11 @@ func (v *volume) FillCache() {
 		}
 	}
 	clear(f.values)
-	f.keys, f.values = f.keys[:0], f.values[:0]
+	f.keys, f.values = kv.DropIfLarger(f.keys[:0], maxIdleListBytes), kv.DropIfLarger(f.values[:0], maxIdleListBytes)
 }
+
+// maxIdleListBytes is the largest list for a batch that is kept for the next one.
+const maxIdleListBytes = 256 << 10
 
 // dropCached removes a value from the cache, even if it is still pending.
 func (v *volume) dropCached(hash kv.Hash) {

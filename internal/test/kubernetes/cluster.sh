@@ -79,12 +79,10 @@ users: [{name: admin, user: {token: "$token"}}]
 clusters: [{name: test, cluster: {server: "https://$gateway:6443", certificate-authority: "$dir/certs/apiserver.crt"}}]
 END
 	start etcd etcd --data-dir /run/etcd
-	# PodTopologyLabelsAdmission is on by default from Kubernetes 1.35.
 	start apiserver kube apiserver --etcd-servers http://127.0.0.1:2379 --advertise-address $gateway --cert-dir certs \
 		--token-auth-file tokens.csv --authorization-mode RBAC --service-cluster-ip-range 10.96.0.0/24 \
 		--service-account-issuer https://kubernetes.default.svc --service-account-key-file accounts.key \
-		--service-account-signing-key-file accounts.key --kubelet-preferred-address-types InternalIP \
-		--feature-gates PodTopologyLabelsAdmission=true
+		--service-account-signing-key-file accounts.key --kubelet-preferred-address-types InternalIP
 	retry kubectl get --raw /readyz
 	start manager kube controller-manager --kubeconfig kubeconfig --leader-elect=false --secure-port 0 \
 		--service-account-private-key-file accounts.key --root-ca-file certs/apiserver.crt
@@ -128,6 +126,7 @@ authorization: {mode: AlwaysAllow}
 cgroupsPerQOS: false
 enforceNodeAllocatable: []
 failSwapOn: false
+failCgroupV1: false
 oomScoreAdj: 0
 localStorageCapacityIsolation: false
 evictionHard: {memory.available: 100Mi}

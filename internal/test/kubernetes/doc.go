@@ -4,8 +4,9 @@
 // It is a module of its own, because it builds Kubernetes from source. So it needs no image registry.
 //
 // The cluster enforces the Pod Security Standard "restricted". The test needs root, Docker, the kernel
-// module br_netfilter and "make deps KUBERNETES=1", but no registry. Its first run builds Kubernetes 1.34,
-// which takes ten minutes of CPU time. ARGS='-run Manifest' selects tests.
+// module br_netfilter and "make deps KUBERNETES=1", but no registry. Its first run builds Kubernetes 1.35,
+// which takes ten minutes of CPU time. That is the last release that supports containerd 1, which Debian 12 has.
+// ARGS='-run Manifest' selects tests.
 //
 // The cluster has its own network, and ends with the test. Most volumes are in memory, so fsyncs are free. A
 // small program stands in for CoreDNS, and keeps every changed name stale for 30 s; it also enforces

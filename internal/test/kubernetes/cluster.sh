@@ -94,8 +94,21 @@ END
 
 pod_subnet() { echo "10.244.$(($1 + 1))"; }
 
+# create_cgroup N creates the root of a node's pods. Without one, the kubelet of 1.35 crashes after an init container.
+create_cgroup() {
+	local hierarchy parent
+	for hierarchy in $(findmnt --list --noheadings --types cgroup,cgroup2 --output TARGET); do
+		mkdir -p "$hierarchy/k8s.io/node-$1"
+		[ -e "$hierarchy/cgroup.controllers" ] || continue # only cgroup v2 delegates its controllers
+		for parent in "$hierarchy" "$hierarchy/k8s.io"; do
+			sed -E 's/[^ ]+/+&/g' "$parent/cgroup.controllers" >"$parent/cgroup.subtree_control"
+		done
+	done
+}
+
 configure_node() {
 	local node=$dir/node-$1
+	create_cgroup "$1"
 	ip addr add "10.244.0.1$1/32" dev cni0
 	mkdir -p "$node/cni"
 	cat >"$node/cni/pods.conflist" <<END
@@ -123,7 +136,7 @@ port: $((10260 + $1))
 healthzPort: 0
 authentication: {anonymous: {enabled: true}, webhook: {enabled: false}}
 authorization: {mode: AlwaysAllow}
-cgroupsPerQOS: false
+cgroupRoot: /k8s.io/node-$1
 enforceNodeAllocatable: []
 failSwapOn: false
 failCgroupV1: false

@@ -22,7 +22,9 @@ func (rs *Requests) AnyOnKeys() bool {
 
 // AnyWrite reports whether a command that writes is in progress, such as an eviction.
 func (rs *Requests) AnyWrite() (found bool) {
-	rs.Each(func(r *Request) { found = found || r.used && r.Op == step.OpCommand && r.Cmd.Is(spec.Write) })
+	rs.Each(func(r *Request) {
+		found = found || r.used && r.runsCommand() && r.Op == step.OpCommand && r.Cmd.Is(spec.Write)
+	})
 	return found
 }
 

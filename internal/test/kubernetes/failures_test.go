@@ -26,7 +26,7 @@ func testMissingImage(n *namespace) {
 // testBadUpgrade gives the servers a setting with which they do not start.
 func testBadUpgrade(n *namespace, c client) {
 	n.underLoad(c, maxGap, func() {
-		n.expectFailure(upgrade+"--set server.settings.log=nonsense", "job ds-rollout failed")
+		n.expectFailure(upgrade+"--set server.settings.log=nonsense", "ds-rollout not ready. status: Failed")
 		n.run("kubectl logs job/ds-rollout | grep -A9 'ds-server-2 keeps crashing' | grep nonsense")
 		n.expect("ready servers", n.run("kubectl get statefulset ds-server -o jsonpath='{.status.readyReplicas}'"), "2")
 		n.follow("Upgrade 2")
@@ -64,9 +64,14 @@ func testCancelledScaleIn(n *namespace, c client) {
 	before, node := n.run(leaving), n.findNode("ds-server-0")
 	n.underLoad(c, maxGap, func() {
 		n.run("kubectl cordon %s; kubectl delete pod ds-server-0", node)
-		n.expectFailure(upgrade+"--set servers=3 & until "+dsctl+`resize | grep '^3 servers'; do sleep 1; done
-			kubectl delete job ds-scale-in; wait $!`, "job ds-scale-in-check failed")
-		n.expect("the servers that were to go", n.run(leaving), before)
+		for _, helm := range []struct{ flag, failure string }{
+			{"--wait=legacy", "job ds-scale-in-check failed"}, // as Helm 3, which takes a deleted Job for a success
+			{"--timeout 30s", "ds-scale-in not ready. status: NotFound"},
+		} {
+			n.expectFailure(upgrade+helm.flag+" --set servers=3 & until "+dsctl+`resize | grep '^3 servers' &&
+				kubectl delete job ds-scale-in; do sleep 1; done; wait $!`, helm.failure)
+			n.expect("the servers that were to go", n.run(leaving), before)
+		}
 		n.run("kubectl uncordon %s", node)
 	})
 }

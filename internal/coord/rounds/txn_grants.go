@@ -171,6 +171,9 @@ func (t *Txn) scriptHoldsMuch() bool {
 
 // isRelocking reports whether t was recalled, and makes progress with its keys.
 func (c *Txns) isRelocking(t *Txn) bool {
+	if t.state == txnSuspended && c.Work.Database.owner != nil {
+		return false // t waits for the database lock, and the lock for the transactions that would wait for t
+	}
 	return t.memory.request.recalled && c.Time.MonoMillis-t.long.progressAt < c.Config.DeadlineMillis
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 // listing is a run's view of the keys of a database that it has locked (database_lock.go). It combines the
-// ordinary queries of SCAN and DBSIZE with the run's own records. The database does not change meanwhile, so
+// ordinary listings and counts with the run's own records. The database does not change meanwhile, so
 // it caches their results.
 type listing struct {
 	c  *Txns

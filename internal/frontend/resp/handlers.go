@@ -47,7 +47,7 @@ func (h *handlers) init(host Host, c *call, messages *messageWriter, checks chec
 	h.functions = functionHandler{host: host}
 	h.info = infoHandler{host: host, cluster: &h.cluster}
 	h.keys = keyHandler{tx: tx}
-	h.keyspace = keyspaceHandler{clock: host, host: host, client: client}
+	h.keyspace = keyspaceHandler{handlers: h, clock: host, host: host, client: client}
 	h.latency = latencyHandler{host: host}
 	h.migrate = migrateHandler{host: host, handlers: h, client: client}
 	h.monitor = monitorHandler{host: host, client: client}

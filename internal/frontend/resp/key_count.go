@@ -3,55 +3,58 @@ package resp
 import (
 	"bytes"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
-	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// keyCount is the multiRoundCommand of DBSIZE. It has the servers count the remaining partitions for as long
-// as that makes progress, and then lists those that are left.
+// keyCount is the multiRoundCommand of DBSIZE. Usually the servers count all partitions at one point in the order of
+// writes, which delays no writer. Otherwise the parts of the count could lie on both sides of a transaction. Then the
+// command runs again as an atomic step, which locks the database.
 type keyCount struct {
-	keyListing
-	left    []byte // the set of partitions that are not counted
-	listing bool   // counting has ended
+	handlers *handlers
+	cmd      *commandSpec
+	locks    bool // the request is the atomic step
+	sent     bool
+	result   step.Reply
 }
 
 // These are encoded partition sets: see wire.AppendPartitions.
 var allPartitions, noPartitions = bytes.Repeat([]byte{0xff}, kv.Partitions/8), make([]byte, kv.Partitions/8)
 
-func newKeyCount(client *clientState) *keyCount {
-	c := &keyCount{keyListing: *newListing(listCount, client), left: allPartitions}
-	c.selects = func(e *wire.Entry) bool { return wire.HasPartition(c.left, kv.HashKey(e.DB, e.Key).Partition()) }
-	return c
-}
+func (c *keyCount) runnable() bool { return !c.sent }
+
+func (c *keyCount) bufferedBytes() int { return 0 }
 
 func (c *keyCount) sendRequests(w *requestWriter) {
-	if c.listing {
-		c.keyListing.sendRequests(w)
-	} else if c.runnable() {
+	switch {
+	case c.sent:
+	case c.locks:
+		statement := newBuiltinStatement(c.handlers, w.client, c.cmd, [][]byte{[]byte(c.cmd.name)}, w.client.DB)
+		w.add(0, step.OpMultiKey, nil).Statements = []step.Statement{*statement}
+	default:
 		in := w.add(0, step.OpCount, nil)
-		in.Value = c.left
-		if c.hides {
+		in.Value = allPartitions
+		if w.client.hidesIndexes() {
 			in.N = step.CountOmitsIndexes
 		}
-		c.state = listingWaits
 	}
+	c.sent = true
 }
 
 func (c *keyCount) handleResponse(r *step.Reply, _ int, body []byte) bool {
-	if r.Code == step.ReplyCount {
-		c.recordDatabase(r)
-		c.n += r.N
-		c.state, c.listing, c.left = listingReady, bytes.Equal(body, c.left), bytes.Clone(body)
-	} else {
-		c.handlePage(r, body)
+	c.result = *r
+	if r.Code != step.ReplyCount {
+		return true
 	}
-	if c.mixed {
-		c.restart()
-		c.listing, c.left = false, allPartitions
+	if isOfOneMoment := r.Misses == 0 && bytes.Equal(body, noPartitions); !isOfOneMoment {
+		c.locks, c.sent = true, false
+		return false
 	}
-	if p := c.span.From.Partition(); c.runnable() && !wire.HasPartition(c.left, p) {
-		c.continueAt(wire.NextCommonPartition(c.left, allPartitions, p).First())
-	}
-	return !c.runnable()
+	c.result.Code = command.Int
+	return true
+}
+
+func (c *keyCount) render(b []byte, resp3 bool) []byte {
+	return response{Reply: &c.result, slot: &slot{resp3: resp3}}.appendAsReply(b)
 }

@@ -25,7 +25,7 @@ const (
 )
 
 // keyListing is the multiRoundCommand that pages through all keys of a database, one range at a time. KEYS,
-// DBSIZE and DS KEYS build on it.
+// DS KEYS and the listings of CLUSTER build on it.
 type keyListing struct {
 	kind     listingKind
 	maxReply int                    // see clientState.countListingBytes

@@ -157,16 +157,17 @@ func TestReplyOverTheLimitIsAnError(t *testing.T) {
 	expect(t, r.call("PING"), "+PONG\r\n")
 }
 
-// A page may include counted partitions, whose keys must not count twice.
-func TestDBSizeListsOnlyFromUncountedPartitions(t *testing.T) {
+func TestDBSizeLocksOnlyIfPartitionsAreLeft(t *testing.T) {
 	r := newRig(nil)
 	r.call("MSET", "a", "1", "b", "2", "c", "3")
-	for _, hinted := range []map[kv.Partition]bool{nil, {0: true}, {hashPartition("a"): true}, {hashPartition("b"): true, 1023: true}} {
-		r.core.Lists, r.core.Hinted = 0, hinted
-		expect(t, r.call("DBSIZE"), ":3\r\n")
-		if want := min(len(hinted), 1); r.core.Lists != want {
-			t.Errorf("%d ranges were listed, want %d", r.core.Lists, want)
-		}
+	for _, hinted := range []map[kv.Partition]bool{nil, {0: true}, {hashPartition("a"): true}} {
+		r.core.Hinted, r.hold = hinted, true
+		r.callLines("DBSIZE")
+		r.hold = false
+		r.release()
+		require.Equal(t, r.s.InMultiRound(), hinted != nil)
+		r.resume()
+		expect(t, r.takeOutput(), ":3\r\n")
 	}
 }
 
@@ -187,23 +188,18 @@ func TestOnlyToolsListTheKeyOfIndexes(t *testing.T) {
 
 // The pages from before a SWAPDB are of another database, so the listing starts again, with the same filters.
 func TestSwapDuringAListing(t *testing.T) {
-	for _, line := range []string{"KEYS *e*", "DS KEYS", "DBSIZE"} {
+	for _, line := range []string{"KEYS *e*", "DS KEYS"} {
 		r := newRig(nil)
 		r.callLines("DS ANYSIZE | HSET " + command.IndexesKey + " i definition | MSET e1 v e2 v e3 v other v a v")
 		r.s = New(1, r.limits, r.host)
-		r.core.Hinted = map[kv.Partition]bool{hashPartition("a"): true, hashPartition(command.IndexesKey): true}
 		want := r.callLines(line)
 
 		r.hold = true
 		r.callLines(line)
 		first := &r.held[0]
 		first.r.StoredDB = 1
-		if line == "DBSIZE" {
-			first.r.N += 100
-		} else {
-			first.r.N = int64(kv.Partition(kv.Partitions / 2).First())
-			first.body = wire.AppendEntry(nil, &wire.Entry{Head: kv.Head{Kind: kv.Live}, Key: []byte("swapped")})
-		}
+		first.r.N = int64(kv.Partition(kv.Partitions / 2).First())
+		first.body = wire.AppendEntry(nil, &wire.Entry{Head: kv.Head{Kind: kv.Live}, Key: []byte("swapped")})
 		r.hold = false
 		r.release()
 		r.resume()

@@ -30,6 +30,7 @@ import (
 //	listed K         1 if a listing of the key's partition has it
 //	counted K        the number of keys in the key's partition
 //	keys PATTERN     KEYS, as the front end runs it (serial_listing_test.go)
+//	dbsize           DBSIZE, in the same way
 //	barrier, kill    step.OpSettled and step.OpKill
 //	turn             step.OpTurn; with one, ">" also continues at step.ReplyStaged
 //	servers, dump …  see serialAdminRequests
@@ -129,7 +130,7 @@ func (w *serialWorld) parseRequest(line string) step.Input {
 		return step.Input{Op: step.OpKill, Args: command.Args{N: int64(command.Eval)}}
 	case "barrier":
 		return step.Input{Op: step.OpSettled}
-	case "keys": // for the model
+	case "keys", "dbsize": // for the model
 		return step.Input{Op: step.OpListRange, Partition: kv.Partitions - 1, Args: command.Args{N: 1000}}
 	case "listed":
 		hash := kv.HashKey(0, []byte(key))

@@ -2,8 +2,10 @@ package sim
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/distributedstorage/ds/internal/command"
 	"github.com/distributedstorage/ds/internal/command/acl"
 	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/frontend/resp"
@@ -11,8 +13,8 @@ import (
 	"github.com/distributedstorage/ds/internal/kv/wire"
 )
 
-// serialListings runs a trial's KEYS commands with the code of the front end. Each is one call of the history,
-// and consists of several requests: its parts.
+// serialListings runs a trial's KEYS and DBSIZE commands with the code of the front end. Each is one call of the
+// history, and consists of several requests: its parts.
 type serialListings struct {
 	commands []*serialListing
 	parts    []listingPart // by tag, from firstPartTag
@@ -31,7 +33,7 @@ type listingPart struct {
 
 const firstPartTag = 1 << 40
 
-// startListing begins a KEYS. With a short reply limit, it collects the changes after each page.
+// startListing begins such a command. With a short reply limit, KEYS collects the changes after each page.
 func (w *serialTrial) startListing(c *serialCall) {
 	limits := resp.DefaultLimits()
 	limits.MaxReply = drawOne(w.rng, 200, limits.MaxReply)
@@ -71,7 +73,7 @@ func (w *serialTrial) sendParts(l *serialListing) {
 				again = true
 				continue
 			}
-			if in.Op != step.OpListChanges {
+			if in.Op == step.OpListRange {
 				in.N = int64(w.pageKeys)
 			}
 			tag := firstPartTag + uint64(len(w.listings.parts))
@@ -88,7 +90,7 @@ func (w *serialTrial) completePart(r step.Reply, body []byte) {
 	part := w.listings.parts[r.Tag-firstPartTag]
 	l := part.of
 	r.Tag = part.tag
-	if r.Code == step.ReplyFault {
+	if r.Code == step.ReplyFault || r.Code == command.Error {
 		l.failure = r
 	}
 	reply := l.keys.complete(&r, body)
@@ -99,7 +101,12 @@ func (w *serialTrial) completePart(r step.Reply, body []byte) {
 	if reply[0] == '-' {
 		r = l.failure
 	}
-	for _, key := range parseStrings(reply) {
+	keys := parseStrings(reply)
+	if reply[0] == ':' { // a count is compared like a listing of that many keys
+		n, _ := strconv.Atoi(strings.TrimSpace(reply[1:]))
+		keys = slices.Repeat([]string{"counted"}, n)
+	}
+	for _, key := range keys {
 		body = wire.AppendEntry(body, &wire.Entry{Head: kv.Head{Kind: kv.Live}, Key: []byte(key)})
 	}
 	r.Tag = l.call.in.Tag

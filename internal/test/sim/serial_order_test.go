@@ -75,6 +75,9 @@ func appendChange(list []serialChange, db kv.DB, key []byte, c command.Change) [
 const notCounted, noReply = "not counted", "no reply"
 
 func (c *serialCall) format(r *step.Reply, body []byte) string {
+	if c.line == "dbsize" {
+		return fmt.Sprint(len(listedNames(body)))
+	}
 	if c.in.Op == step.OpListRange {
 		return joinMatching(listedNames(body), strings.TrimPrefix(c.line, "keys "))
 	}
@@ -151,6 +154,9 @@ func (c *serialCall) changesKey(of serialChange) bool {
 	if of.command == "del" { // it may have found nothing, and then no client is notified
 		return false
 	}
+	if foundNothing := strings.HasPrefix(c.line, "del ") && c.answer == "0"; foundNothing {
+		return false
+	}
 	return slices.ContainsFunc(c.changes, func(own serialChange) bool { return own.db == of.db && own.key == of.key })
 }
 
@@ -189,7 +195,7 @@ func (w *serialTrial) constrainsOrder(c *serialCall) bool {
 		return false // it may have stopped examining its keys, and no client gets the reply
 	case c.in.Watched && c.answer == "nil" && c.client.closed: // its watches have ended with its connection
 		return false
-	case c.in.Op == step.OpCount: // it may see a part of a transaction
+	case c.in.Op == step.OpCount: // of one partition, which the model must have to itself
 		return c.answer != notCounted && !w.restarted && w.hasOwnPartition(c.in.Key)
 	case c.in.Op == step.OpTurn:
 		return c.outcome == callExecuted

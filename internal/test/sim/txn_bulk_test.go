@@ -245,3 +245,27 @@ func TestBulkCommitDoesNotWaitForLocalServers(t *testing.T) {
 		s.requireIdle()
 	}
 }
+
+// The database lock holds up the recalled transaction, and waits for the later one, which has kept its keys.
+func TestBulkTransactionPassesOneThatWaitsForTheDatabase(t *testing.T) {
+	s := newBulkHarness(t)
+	s.Router.HoldSync = true
+	s.sendBulk("b", "large")
+	s.Pass(step.TickInterval)
+	recalled := s.sendBulk("a", "larger")
+	s.Pass(step.TickInterval)
+	later := s.sendBulk("c", "largest")
+	s.Pass(step.TickInterval)
+	s.conn++
+	s.startCommand("get a")
+	s.Pass(2 * step.TickInterval)
+	s.conn++
+	count := s.start("eval : return redis.call('dbsize')")
+	s.Pass(step.TickInterval)
+	s.Router.HoldSync = false
+	s.Pass(s.Config.DeadlineMillis / 2)
+	if s.answers[recalled] == "" || s.answers[later] == "" || s.answers[count] == "" {
+		t.Errorf("the replies are %q, %q and %q", s.answers[recalled], s.answers[later], s.answers[count])
+	}
+	s.requireIdle()
+}

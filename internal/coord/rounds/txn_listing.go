@@ -254,9 +254,12 @@ func (l *listing) countStored() int64 {
 		return l.storedCount
 	}
 	l.counted = true
-	left := bytes.Repeat([]byte{0xff}, kv.Partitions/8)
+	left, liveAt := bytes.Repeat([]byte{0xff}, kv.Partitions/8), l.t.Env.Now
+	if isLoneCount := l.t.scriptKind == command.Builtin && l.c.request(l.t).Op == step.OpMultiKey; isLoneCount {
+		liveAt = 0 // no read must agree with it, so it need not list the partitions with suspect versions
+	}
 	for progress := true; progress; {
-		reply := l.t.long.run.Query([]step.Input{{Op: step.OpCount, DB: l.db, Args: command.Args{Value: left, M: l.t.Env.Now}}})[0]
+		reply := l.t.long.run.Query([]step.Input{{Op: step.OpCount, DB: l.db, Args: command.Args{Value: left, M: liveAt}}})[0]
 		l.storedCount += reply.N
 		progress, left = !bytes.Equal(left, reply.Bytes), reply.Bytes
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/distributedstorage/ds/internal/command"
+	"github.com/distributedstorage/ds/internal/coord/step"
 	"github.com/distributedstorage/ds/internal/kv"
 	"github.com/distributedstorage/ds/internal/kv/wire"
 	"github.com/distributedstorage/ds/internal/test/require"
@@ -157,17 +158,26 @@ func TestReplyOverTheLimitIsAnError(t *testing.T) {
 	expect(t, r.call("PING"), "+PONG\r\n")
 }
 
-func TestDBSizeLocksOnlyIfPartitionsAreLeft(t *testing.T) {
-	r := newRig(nil)
-	r.call("MSET", "a", "1", "b", "2", "c", "3")
-	for _, hinted := range []map[kv.Partition]bool{nil, {0: true}, {hashPartition("a"): true}} {
-		r.core.Hinted, r.hold = hinted, true
-		r.callLines("DBSIZE")
-		r.hold = false
-		r.release()
-		require.Equal(t, r.s.InMultiRound(), hinted != nil)
-		r.resume()
-		expect(t, r.takeOutput(), ":3\r\n")
+func TestDBSizeLocksOnlyIfPartitionsStayLeft(t *testing.T) {
+	for partialCounts := range maxCountSetbacks + 2 {
+		r := newRig(nil)
+		r.call("MSET", "a", "1", "b", "2", "c", "3")
+		r.core.Hinted = map[kv.Partition]bool{hashPartition("a"): true}
+		counts, locks := 0, false
+		for requests := r.s.Feed(encodeCommand("DBSIZE"), nil); len(requests) > 0; requests = r.s.Resume(nil) {
+			in := &requests[0]
+			if in.Op == step.OpCount {
+				if counts == partialCounts {
+					r.core.Hinted = nil
+				}
+				counts++
+			}
+			locks = locks || in.Op == step.OpMultiKey
+			reply, body := r.core.Execute(in)
+			r.s.Complete(&reply, body)
+		}
+		expect(t, string(r.s.Out()), ":3\r\n")
+		require.Equal(t, locks, partialCounts > maxCountSetbacks)
 	}
 }
 

@@ -268,6 +268,7 @@ func TestPartialFailureFailsTheCommand(t *testing.T) {
 	down(r, "b")
 	expect(t, r.call("MGET", "a", "b"), noServer)
 	expect(t, r.call("EXISTS", "b", "a"), noServer)
+	expect(t, r.call("DBSIZE"), noServer)
 	expect(t, r.call("KEYS", "*"), noServer)
 	expect(t, r.call("SCAN", "0", "COUNT", "100"), noServer)
 	expect(t, oneLine(r.call("DS", "KEYS")), "*4 $4 keys *1 $1 a $8 complete :0")

@@ -90,8 +90,15 @@ func (p *recipeParser) parseLine(place, line string) error {
 		p.heading, p.steps = strings.TrimLeft(line, "# "), nil
 	case stepPattern.MatchString(line):
 		p.steps = append(p.steps, step{text: stepPattern.FindStringSubmatch(line)[1]})
+		if _, hasCommands := p.recipes[p.heading]; hasCommands {
+			p.saveRecipe()
+		}
 	}
 	return nil
+}
+
+func (p *recipeParser) saveRecipe() {
+	p.recipes[p.heading] = Recipe{place: p.page + ", " + p.heading, steps: p.steps}
 }
 
 func (p *recipeParser) parseConsoleLine(place, line string) error {
@@ -106,7 +113,7 @@ func (p *recipeParser) parseConsoleLine(place, line string) error {
 	} else {
 		return fmt.Errorf("%s: the command lacks a site's prompt", place)
 	}
-	p.recipes[p.heading] = Recipe{place: p.page + ", " + p.heading, steps: p.steps}
+	p.saveRecipe()
 	return nil
 }
 

@@ -30,3 +30,12 @@ func TestFollowFindsMistakes(t *testing.T) {
 		}
 	}
 }
+
+func TestFollowRunsTheStepsAfterTheLastCommand(t *testing.T) {
+	recipes, err := ReadRecipes(require.WriteTempFile(t, "# Recipe\n1. Type:\n```console\neast$ true\n```\n2. Move the clients.\n"))
+	require.NoError(t, err)
+	moved := false
+	reader := Reader{Sites: map[string]Shell{"east": {}}, Actions: map[string]func(){"Move": func() { moved = true }}, Logf: t.Logf}
+	require.NoError(t, reader.Follow(t.Context(), recipes["Recipe"]))
+	require.Equal(t, moved, true)
+}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"math/bits"
 	"math/rand/v2"
@@ -238,6 +239,29 @@ func TestReplicasMove(t *testing.T) {
 	}
 }
 
+func TestOnlyCleanReplicaStays(t *testing.T) { require.NoError(t, leaveBesideDirtyReplica(t)) }
+
+// leaveBesideDirtyReplica tries to drop a key's only replica, while the other server has just lost its volume.
+func leaveBesideDirtyReplica(t *testing.T) error {
+	s := newHarness(t, nil)
+	defer s.Close()
+	s.want("OK", "set a 1")
+	s.Pass(1000)
+	p := kv.HashKey(0, []byte("a")).Partition()
+	clean, wiped := s.Holders(p)[0], s.Servers[s.Holders(p)[1]]
+	wiped.Kill()
+	wiped.Wipe()
+	must(wiped.Start())
+	for range 100 {
+		s.Router.Move(placement.Change{Partition: p, Server: clean, Leaves: true})
+		s.runRound()
+		if !s.Holds(p, clean) && !wiped.DurableHead(0, []byte("a")).Exists() {
+			return errors.New("the only replica with the key has left")
+		}
+	}
+	return nil
+}
+
 // TestPlantedMoves requires that these histories catch each planted bug in replica moves.
 func TestPlantedMoves(t *testing.T) {
 	if !planted.Enabled {
@@ -255,6 +279,12 @@ func TestPlantedMoves(t *testing.T) {
 		}
 		if about.Bug == "PagesWaitForMove" { // only a collection exposes it
 			if moveUnderPageRead() == nil {
+				t.Errorf("%s (%s) was not caught", about.Bug, about.Text)
+			}
+			continue
+		}
+		if about.Bug == "LeaveUnequal" { // the random histories seldom reach it
+			if catchPanic(func() error { return leaveBesideDirtyReplica(t) }) == nil {
 				t.Errorf("%s (%s) was not caught", about.Bug, about.Text)
 			}
 			continue

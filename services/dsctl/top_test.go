@@ -122,15 +122,18 @@ func TestTopIsExact(t *testing.T) {
 		}
 	}
 	var commands int
-	for line := range strings.Lines(db.Info(ctx, "commandstats").Val()) {
-		if _, calls, found := strings.Cut(line, ":calls="); found {
+	stats := db.Info(ctx, "commandstats").Val()
+	for line := range strings.Lines(stats) {
+		name, calls, found := strings.Cut(line, ":calls=")
+		isKeepalive := name == "cmdstat_ping" // their number grows with the time, and not with the keys
+		if found && !isKeepalive {
 			var n int
 			fmt.Sscanf(calls, "%d", &n)
 			commands += n
 		}
 	}
 	if commands < hashes || commands > small/10 {
-		t.Errorf("top sent %d commands", commands)
+		t.Errorf("top sent %d commands:\n%s", commands, stats)
 	}
 
 	c.StopServer(0)

@@ -10,8 +10,10 @@ import (
 
 	"github.com/distributedstorage/ds/embed"
 	"github.com/distributedstorage/ds/embed/embedtest"
+	"github.com/distributedstorage/ds/internal/datatools/respclient"
 	"github.com/distributedstorage/ds/internal/datatools/top"
 	"github.com/distributedstorage/ds/internal/test/require"
+	"github.com/distributedstorage/ds/internal/transport/respcodec"
 )
 
 func TestTop(t *testing.T) {
@@ -121,19 +123,14 @@ func TestTopIsExact(t *testing.T) {
 			t.Errorf("got %+v, want %+v for each key", got, want)
 		}
 	}
-	var commands int
-	stats := db.Info(ctx, "commandstats").Val()
-	for line := range strings.Lines(stats) {
-		name, calls, found := strings.Cut(line, ":calls=")
-		isKeepalive := name == "cmdstat_ping" // their number grows with the time, and not with the keys
-		if found && !isKeepalive {
-			var n int
-			fmt.Sscanf(calls, "%d", &n)
-			commands += n
-		}
+	var commands int64
+	stats := respclient.ParseInfo(respcodec.Reply{Text: db.Info(ctx, "commandstats").Val()})
+	delete(stats, "cmdstat_ping") // the number of keepalives grows with the time, and not with the keys
+	for field := range stats {
+		commands += stats.Stat(field, "calls")
 	}
 	if commands < hashes || commands > small/10 {
-		t.Errorf("top sent %d commands:\n%s", commands, stats)
+		t.Errorf("top sent %d commands: %v", commands, stats)
 	}
 
 	c.StopServer(0)

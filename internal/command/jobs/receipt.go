@@ -1,6 +1,6 @@
 package jobs
 
-// Receipt says what confirms a job. The connection's next pop, or QUIT, also confirms any job.
+// Receipt says what confirms a job. The connection's next pop of the same kind, or QUIT, also confirms any job.
 type Receipt uint8
 
 // The receipts.

@@ -4,7 +4,7 @@
 //
 // A job is confirmed by the first of:
 //
-//   - the connection's next pop from a job queue, or QUIT;
+//   - the connection's next pop of the same kind from a job queue (see Pops), or QUIT;
 //   - unless it needs a record: a window in which the connection stays open, after TCP has acknowledged the reply, and
 //     at whose end the client's host still answers;
 //   - for jobs.ByClose, for jobs.ByCommand after a command, and for jobs.BySignOff after a write: an orderly close by

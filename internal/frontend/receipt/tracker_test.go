@@ -101,15 +101,17 @@ func TestTrackerAgreesWithModel(t *testing.T) {
 			switch {
 			case event < 13:
 				appended += 1 + rng.Int64N(3)
-				job := Job{id, appended, jobs.ByClose + jobs.Receipt(rng.IntN(int(jobs.ByChildRecord)))}
+				job := Job{id, appended, jobs.ByClose + jobs.Receipt(rng.IntN(int(jobs.ByChildRecord))), CommandPop << rng.IntN(2)}
 				tracker.Add(job)
 				m.jobs = append(m.jobs, &modelJob{Job: job})
 			case event < 17:
-				tracker.OnPop(written, judge)
-				tracker.ConfirmOnceWritten(started)
-				m.pop(want, func(j *modelJob) bool { return j.End <= written })
+				pops := Pops(1 + rng.IntN(int(AllPops)))
+				tracker.OnPop(pops, written, judge)
+				tracker.ConfirmOnceWritten(pops, started)
+				isOfItsKind := func(j *modelJob) bool { return pops == AllPops || pops == j.TakenBy }
+				m.pop(want, func(j *modelJob) bool { return isOfItsKind(j) && j.End <= written })
 				for _, j := range m.jobs {
-					j.claimed = j.End <= started
+					j.claimed = isOfItsKind(j) && j.End <= started
 				}
 			case event < 19:
 				tracker.BeginClose(started)
@@ -226,15 +228,15 @@ func TestOnlyAJobThatStaysNeedsProbes(t *testing.T) {
 	var tracker Tracker
 	tick, ignore := Tick{ElapsedMillis: tickMillis, WindowMillis: 10_000}, func(uint64, Verdict) {}
 	for end := range int64(10) {
-		tracker.OnPop(end, ignore)
-		tracker.Add(Job{End: end})
+		tracker.OnPop(CommandPop, end, ignore)
+		tracker.Add(Job{End: end, TakenBy: CommandPop})
 		tracker.OnTick(tick, ignore)
 		require.Equal(t, tracker.NeedsProbes(), false)
 	}
 	tracker.OnTick(tick, ignore)
 	tracker.OnTick(tick, ignore)
 	require.Equal(t, tracker.NeedsProbes(), true)
-	tracker.OnPop(10, ignore)
+	tracker.OnPop(CommandPop, 10, ignore)
 	require.Equal(t, tracker.NeedsProbes(), false)
 }
 

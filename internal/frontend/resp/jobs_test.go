@@ -30,7 +30,7 @@ func TestJobsAreTakenWithTheirReplies(t *testing.T) {
 			r.held = slices.Delete(r.held, next, next+1)
 			r.collect()
 			r.s.TakeJobs(&tracker, 0)
-			tracker.OnPop(0, func(id uint64, _ receipt.Verdict) { taken = append(taken, id) })
+			tracker.OnPop(receipt.CommandPop, 0, func(id uint64, _ receipt.Verdict) { taken = append(taken, id) })
 			slices.Sort(taken)
 			if want := ids[:strings.Count(string(r.out), "job")]; !slices.Equal(taken, want) {
 				t.Fatalf("order %d: the tracker has got the jobs %v, want %v", order, taken, want)

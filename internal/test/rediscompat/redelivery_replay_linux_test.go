@@ -159,17 +159,8 @@ var replayedJobs = []replay{
 	replayHuey("Huey 3 with priorities", "ZADD QUEUE 0 JOB", "BZPOPMIN QUEUE 0.01", false),
 	replayHuey("Huey 3 with blocking=False", "LPUSH QUEUE JOB", "RPOP QUEUE", true),
 	replayHuey("Huey 3 with priorities and blocking=False", "ZADD QUEUE 0 JOB", "ZPOPMIN QUEUE 1", true),
-	{
-		name: "Huey 3's scheduler", queue: "huey.schedule.shop", element: hueyTask, script: hueyScript,
-		fetch: `
-			producer ZADD QUEUE 1799160000.5 JOB
-			scheduler SCRIPT LOAD LUA
-			scheduler EVALSHA SHA 1 QUEUE 1799160001`,
-		receipt: `
-			scheduler LPUSH huey.redis.shop JOB
-			scheduler EVALSHA SHA 1 QUEUE 1799160002`,
-		exit: `scheduler LPUSH huey.redis.shop JOB`,
-	},
+	replayHueyScheduler("Huey 3's scheduler", "thread"),
+	replayHueyScheduler("Huey 3's scheduler, whose connection the pool lends to a worker", "scheduler"),
 }
 
 // replayResque includes the exit of another worker, which says nothing about the job.
@@ -203,6 +194,24 @@ func replayHuey(name, push, pop string, closeConfirms bool) replay {
 	return replay{
 		name: name, queue: "huey.redis.shop", element: hueyTask, closeConfirms: closeConfirms,
 		fetch: "producer " + push + "\nthread " + pop, receipt: work + "\nthread " + pop, exit: work,
+	}
+}
+
+// replayHueyScheduler has a worker that pops on the named connection, before the scheduler has pushed the task.
+func replayHueyScheduler(name, workersConnection string) replay {
+	return replay{
+		name: name, queue: "huey.schedule.shop", element: hueyTask, script: hueyScript,
+		fetch: `
+			producer ZADD QUEUE 1799160000.5 JOB
+			scheduler SCRIPT LOAD LUA
+			scheduler EVALSHA SHA 1 QUEUE 1799160001
+			` + workersConnection + ` BRPOP huey.redis.shop 0.01`,
+		receipt: `
+			scheduler LPUSH huey.redis.shop JOB
+			scheduler EVALSHA SHA 1 QUEUE 1799160002`,
+		exit: `scheduler LPUSH huey.redis.shop JOB`,
+		// To the store, the worker's pop is the command with which the scheduler shows that it has read the task.
+		closeConfirms: workersConnection == "scheduler",
 	}
 }
 

@@ -28,6 +28,7 @@ type heldJobs struct {
 	queue             *jobQueue
 	end               int64
 	sentAt, repliedAt int64
+	byScript          bool
 	precedesWrite     bool // the worker has written since
 }
 
@@ -84,16 +85,19 @@ func (p *jobPhase) tell(w *jobWorker, in step.Input) {
 type verdictCause string
 
 const (
-	byNextPop verdictCause = "the next pop"
-	byWindow  verdictCause = "the window"
-	byClose   verdictCause = "an orderly close"
+	byNextPop    verdictCause = "the next pop"
+	byNextScript verdictCause = "the next script"
+	byWindow     verdictCause = "the window"
+	byClose      verdictCause = "an orderly close"
 )
 
 // isConfirmedBy reports whether the design accepts the event as the reply's receipt.
 func (h *heldJobs) isConfirmedBy(cause verdictCause) bool {
 	switch cause {
 	case byNextPop:
-		return h.queue.receipt != jobs.ByChildRecord || !h.precedesWrite
+		return !h.byScript && (h.queue.receipt != jobs.ByChildRecord || !h.precedesWrite)
+	case byNextScript:
+		return h.byScript
 	case byWindow:
 		return h.queue.records == ""
 	}
@@ -235,7 +239,11 @@ func (p *jobPhase) popInput(form requestForm, argv ...string) step.Input {
 }
 
 func (p *jobPhase) sendPop(w *jobWorker, in step.Input) {
-	p.judge(w, byNextPop, func(judge receipt.Judge) { w.tracker.OnPop(w.read, judge) })
+	kind, cause := receipt.CommandPop, byNextPop
+	if len(in.Statements) > 0 && in.Statements[0].Script != nil {
+		kind, cause = receipt.ScriptPop, byNextScript
+	}
+	p.judge(w, cause, func(judge receipt.Judge) { w.tracker.OnPop(kind, w.read, judge) })
 	if !w.isServed() {
 		return
 	}
@@ -246,13 +254,13 @@ func (p *jobPhase) sendPop(w *jobWorker, in step.Input) {
 		w.unanswered--
 		w.written++
 		if w.held != nil && rp.Code != step.ReplyFault {
-			p.receive(w, rp, body, sentAt)
+			p.receive(w, kind, rp, body, sentAt)
 		}
 	})
 }
 
 // receive handles the reply to a pop of a connected worker.
-func (p *jobPhase) receive(w *jobWorker, rp *step.Reply, body []byte, sentAt int64) {
+func (p *jobPhase) receive(w *jobWorker, kind receipt.Pops, rp *step.Reply, body []byte, sentAt int64) {
 	taken := p.findJobs(&command.Reply{Kind: rp.Code, N: rp.N, Bytes: body})
 	if len(taken) == 0 {
 		return
@@ -271,8 +279,11 @@ func (p *jobPhase) receive(w *jobWorker, rp *step.Reply, body []byte, sentAt int
 		p.cover(stateJobsShareReply)
 	}
 	p.clock++
-	w.held[rp.Delivery] = &heldJobs{id: rp.Delivery, jobs: taken, queue: q, end: w.written, sentAt: sentAt, repliedAt: p.clock}
-	w.tracker.Add(receipt.Job{ID: rp.Delivery, End: w.written, Receipt: rp.Receipt})
+	w.held[rp.Delivery] = &heldJobs{
+		id: rp.Delivery, jobs: taken, queue: q, end: w.written, sentAt: sentAt, repliedAt: p.clock,
+		byScript: kind == receipt.ScriptPop,
+	}
+	w.tracker.Add(receipt.Job{ID: rp.Delivery, End: w.written, Receipt: rp.Receipt, TakenBy: kind})
 	for _, job := range p.jobs { // the sync of this pop has covered the earlier confirmations
 		job.Settled = job.Settled || job.Core == w.incarnation && job.ConfirmedAt != 0 && job.ConfirmedAt < sentAt
 	}

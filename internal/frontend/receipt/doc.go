@@ -6,7 +6,7 @@
 //
 //   - the connection's next pop of the same kind from a job queue (see Pops), or QUIT;
 //   - unless it needs a record: a window in which the connection stays open, after TCP has acknowledged the reply, and
-//     at whose end the client's host still answers;
+//     at whose end the client's host still answers; each write prolongs the window of a script's job;
 //   - for jobs.ByClose, for jobs.ByCommand after a command, and for jobs.BySignOff after a write: an orderly close by
 //     the client after that acknowledgement.
 //

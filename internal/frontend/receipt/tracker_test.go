@@ -18,6 +18,7 @@ type model struct {
 	jobs             []*modelJob
 	closing          bool
 	millisSinceClose int64
+	millisSinceWrite int64
 }
 
 type modelJob struct {
@@ -52,6 +53,7 @@ func (m *model) tick(to verdicts, tick Tick) {
 	if m.closing {
 		m.millisSinceClose += tickMillis
 	}
+	m.millisSinceWrite += tickMillis
 	closed := m.millisSinceClose >= CloseMillis && !tick.AwaitsStore
 	for _, j := range m.jobs {
 		lagMayConcernIt := tick.ProxyLags && j.ackedTicks*tickMillis < proxyReportMillis
@@ -63,13 +65,14 @@ func (m *model) tick(to verdicts, tick Tick) {
 	m.pop(to, func(j *modelJob) bool { return j.claimed && j.End <= tick.Written })
 	m.end(to, func(j *modelJob) (Verdict, bool) {
 		windowEnds := !m.closing && !tick.AwaitsStore && !tick.Silent && (j.ackedTicks-1)*tickMillis >= tick.WindowMillis
+		isBeingMoved := j.TakenBy == ScriptPop && m.millisSinceWrite < tick.WindowMillis
 		closesInOrder := closed && !tick.ProxyLags && j.precedesTheEnd
 		closeSuffices := j.Receipt == jobs.ByClose || j.Receipt == jobs.BySignOff && j.hasWrite ||
 			j.Receipt == jobs.ByCommand && j.isAnswered
 		switch {
 		case j.ackedTicks == 0 || tick.Reset:
 			return 0, false
-		case windowEnds && !j.Receipt.NeedsRecord(), closesInOrder && closeSuffices:
+		case windowEnds && !j.Receipt.NeedsRecord() && !isBeingMoved, closesInOrder && closeSuffices:
 			return Received, true
 		}
 		return Released, closesInOrder || windowEnds && j.isAbandoned
@@ -131,6 +134,7 @@ func TestTrackerAgreesWithModel(t *testing.T) {
 				m.jobs = slices.DeleteFunc(m.jobs, func(j *modelJob) bool { return j.ID == recorded })
 			case event < 36:
 				tracker.OnWriteCommand()
+				m.millisSinceWrite = 0
 				for _, j := range m.jobs {
 					j.hasWrite = true
 				}
@@ -222,6 +226,26 @@ func TestSilence(t *testing.T) {
 			require.Equal(t, unreachableAt, c.unreachableAt)
 		})
 	}
+}
+
+// Huey's scheduler pushes thousands of due tasks one by one, for longer than the window.
+func TestWritesProlongTheWindowOfAScriptsJob(t *testing.T) {
+	const byScript, byCommand, windowTicks = 1, 2, 20
+	var tracker Tracker
+	tracker.Add(Job{ID: byScript, End: 1, Receipt: jobs.ByCommand, TakenBy: ScriptPop})
+	tracker.Add(Job{ID: byCommand, End: 2, Receipt: jobs.ByCommand, TakenBy: CommandPop})
+	got := verdicts{}
+	tick := Tick{ElapsedMillis: tickMillis, WindowMillis: windowTicks * tickMillis, Written: 2, Acked: 2}
+	judge := func(id uint64, v Verdict) { got[id] = v }
+	for range 3 * windowTicks {
+		tracker.OnWriteCommand()
+		tracker.OnTick(tick, judge)
+	}
+	require.Equal(t, maps.Equal(got, verdicts{byCommand: Received}), true)
+	for range windowTicks {
+		tracker.OnTick(tick, judge)
+	}
+	require.Equal(t, maps.Equal(got, verdicts{byScript: Received, byCommand: Received}), true)
 }
 
 func TestOnlyAJobThatStaysNeedsProbes(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 // Release is the current release, or the upcoming one with the suffix -dev. It is defined only here. A
 // release commit removes -dev, and is tagged "v" + Release.
-const Release = "0.8.0-dev"
+const Release = "0.8.0"
 
 // Set by the linker when the build has no VCS information, as in an image build.
 var commit, date string

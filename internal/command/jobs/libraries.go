@@ -3,8 +3,6 @@ package jobs
 // Script stands for the command of a script that has only removed members of a sorted set, and has replied with them.
 const Script = "script"
 
-const hueySchedule = "huey.schedule.*"
-
 // library describes one way in which a library's workers fetch their jobs.
 type library struct {
 	fetch   string  // the command, or Script
@@ -16,6 +14,7 @@ type library struct {
 	// needs limits the row to a pop with these properties, which neither an operator's nor one in a replayed log has.
 	needs       Pop
 	isAmbiguous bool // see Ambiguous
+	isHuey      bool // see OfHuey
 
 	record *record // nil if the library keeps no record of a running job
 }
@@ -67,13 +66,13 @@ var libraries = []library{
 	{fetch: "lpop", key: "rq:queue:*", receipt: ByClose, onClose: ByChildRecord, record: rqRecord},
 
 	// Huey, whose worker then asks whether the task is revoked
-	{fetch: "brpop", key: "huey.redis.*", receipt: ByCommand, onClose: ByWindow},
-	{fetch: "bzpopmin", key: "huey.redis.*", receipt: ByCommand, onClose: ByWindow},
+	{fetch: "brpop", key: hueyQueue, isHuey: true, receipt: ByCommand, onClose: ByWindow},
+	{fetch: "bzpopmin", key: hueyQueue, isHuey: true, receipt: ByCommand, onClose: ByWindow},
 	// An operator's pop looks like that of a worker with blocking=False.
-	{fetch: "rpop", key: "huey.redis.*", receipt: ByClose, onClose: ByWindow},
-	{fetch: "zpopmin", key: "huey.redis.*", receipt: ByClose, onClose: ByWindow},
+	{fetch: "rpop", key: hueyQueue, isHuey: true, receipt: ByClose, onClose: ByWindow},
+	{fetch: "zpopmin", key: hueyQueue, isHuey: true, receipt: ByClose, onClose: ByWindow},
 	// Its scheduler then pushes each task.
-	{fetch: Script, key: hueySchedule, receipt: ByCommand, onClose: ByWindow},
+	{fetch: Script, key: hueySchedule, isHuey: true, receipt: ByCommand, onClose: ByWindow},
 }
 
 // records has each record of the table once.

@@ -26,6 +26,7 @@ const (
 	OnClose                        // Settings.OnClose names the key
 	ByWriter                       // the connection has written before, and the pop is not pipelined
 	AfterHeartbeat                 // the connection has sent a command for which IsHeartbeat is true
+	OfHuey                         // Huey fetches like this, on a connection that its threads share
 	// Ambiguous means that other programs pop like this too, so only the element shows a job. The pop must then not
 	// wait for anything that concerns jobs, and says nothing about earlier ones.
 	Ambiguous
@@ -55,6 +56,9 @@ func (s *Settings) Classify(fetch string, key []byte, byWriter bool) (p Pop) {
 		if l := &libraries[i]; l.fetches(fetch, key) {
 			p |= MayBeKnown
 			isQueue = isQueue || !l.isAmbiguous
+			if l.isHuey {
+				p |= OfHuey
+			}
 		}
 	}
 	if p == 0 {

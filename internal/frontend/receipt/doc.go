@@ -4,7 +4,8 @@
 //
 // A job is confirmed by the first of:
 //
-//   - the connection's next pop of the same kind from a job queue (see Pops), or QUIT;
+//   - the connection's next pop of the same kind from a job queue (see Pops), or QUIT. For a task of Huey, the
+//     connection must first have carried the reply to the task's check (jobs.IsTaskCheck);
 //   - unless it needs a record: a window in which the connection stays open, after TCP has acknowledged the reply, and
 //     at whose end the client's host still answers; each write prolongs the window of a script's job;
 //   - for jobs.ByClose, for jobs.ByCommand after a command, and for jobs.BySignOff after a write: an orderly close by
@@ -12,6 +13,10 @@
 //
 // Any other job is released by such a close: its worker has given it up, or has finished it and signed off. A job with
 // jobs.ByChildRecord is also released at the end of its window, if its worker has written and then popped again.
+//
+// Huey's scheduler may push its tasks on any connection. So neither the window nor a close confirms them before the
+// router has seen as many pushes, and a refusal of any push returns them. A task whose check is refused on any
+// connection is released at the end of its window.
 //
 // Neither the acknowledgement alone nor any other command confirms a job: a worker may drop a job that it has read if
 // one of its next commands fails. For the same reason no window ends during CLIENT PAUSE, and a close confirms nothing
@@ -30,4 +35,7 @@
 //
 // The kernel probes only the clients that have a job. Rejected: probing every worker, which would end idle
 // connections after an outage that Redis survives.
+//
+// Pushes are counted, not matched with tasks, because Huey serializes each task again. Producers' pushes count too. The
+// next poll confirms the tasks regardless of the count, because Huey skips those that it can't deserialize.
 package receipt

@@ -23,10 +23,12 @@ type model struct {
 
 type modelJob struct {
 	Job
-	ackedTicks              int64 // consecutive ticks that found it acknowledged
-	claimed, precedesTheEnd bool
-	hasWrite, isAbandoned   bool
-	isAnswered              bool
+	ackedTicks            int64 // consecutive ticks that found it acknowledged
+	claimedBy             Pops
+	precedesTheEnd        bool
+	hasWrite, isAbandoned bool
+	isAnswered            bool
+	unpushed              uint64
 }
 
 type verdicts map[uint64]Verdict
@@ -62,20 +64,22 @@ func (m *model) tick(to verdicts, tick Tick) {
 			j.ackedTicks = 0
 		}
 	}
-	m.pop(to, func(j *modelJob) bool { return j.claimed && j.End <= tick.Written })
+	m.pop(to, func(j *modelJob) bool { return j.claimedBy&j.TakenBy != 0 && j.End <= tick.Written })
 	m.end(to, func(j *modelJob) (Verdict, bool) {
 		windowEnds := !m.closing && !tick.AwaitsStore && !tick.Silent && (j.ackedTicks-1)*tickMillis >= tick.WindowMillis
-		isBeingMoved := j.TakenBy == ScriptPop && m.millisSinceWrite < tick.WindowMillis
+		isBeingMoved := j.TakenBy == ScriptPop && m.millisSinceWrite < tick.WindowMillis || j.unpushed > 0
 		closesInOrder := closed && !tick.ProxyLags && j.precedesTheEnd
 		closeSuffices := j.Receipt == jobs.ByClose || j.Receipt == jobs.BySignOff && j.hasWrite ||
 			j.Receipt == jobs.ByCommand && j.isAnswered
 		switch {
 		case j.ackedTicks == 0 || tick.Reset:
 			return 0, false
-		case windowEnds && !j.Receipt.NeedsRecord() && !isBeingMoved, closesInOrder && closeSuffices:
+		case j.isAbandoned:
+			return Released, closesInOrder || windowEnds
+		case windowEnds && !j.Receipt.NeedsRecord() && !isBeingMoved, closesInOrder && closeSuffices && j.unpushed == 0:
 			return Received, true
 		}
-		return Released, closesInOrder || windowEnds && j.isAbandoned
+		return Released, closesInOrder
 	})
 	if closed || tick.Reset {
 		m.jobs = nil
@@ -89,11 +93,12 @@ func TestTrackerAgreesWithModel(t *testing.T) {
 		var tracker Tracker
 		var m model
 		var appended, started, written, acked int64
+		var pushes Pushes
 		window := rng.Int64N(101) * tickMillis
 		event, repeats := 0, 0
 		for id := uint64(1); id < 400; id++ {
 			if repeats == 0 {
-				event, repeats = rng.IntN(60), draw.Burst(rng, proxyReportMillis/tickMillis)
+				event, repeats = rng.IntN(68), draw.Burst(rng, proxyReportMillis/tickMillis)
 			}
 			repeats--
 			started += rng.Int64N(appended - started + 1)
@@ -104,17 +109,23 @@ func TestTrackerAgreesWithModel(t *testing.T) {
 			switch {
 			case event < 13:
 				appended += 1 + rng.Int64N(3)
-				job := Job{id, appended, jobs.ByClose + jobs.Receipt(rng.IntN(int(jobs.ByChildRecord))), CommandPop << rng.IntN(2)}
+				job := Job{id, appended, jobs.ByClose + jobs.Receipt(rng.IntN(int(jobs.ByChildRecord))), CommandPop << rng.IntN(3), 0, jobs.Name(id)}
+				if job.TakenBy == ScriptPop {
+					job.Tasks = rng.Uint64N(4)
+				}
 				tracker.Add(job)
-				m.jobs = append(m.jobs, &modelJob{Job: job})
+				m.jobs = append(m.jobs, &modelJob{Job: job, unpushed: job.Tasks})
 			case event < 17:
 				pops := Pops(1 + rng.IntN(int(AllPops)))
 				tracker.OnPop(pops, written, judge)
 				tracker.ConfirmOnceWritten(pops, started)
-				isOfItsKind := func(j *modelJob) bool { return pops == AllPops || pops == j.TakenBy }
+				isOfItsKind := func(j *modelJob) bool { return pops&j.TakenBy != 0 }
 				m.pop(want, func(j *modelJob) bool { return isOfItsKind(j) && j.End <= written })
 				for _, j := range m.jobs {
-					j.claimed = isOfItsKind(j) && j.End <= started
+					j.claimedBy = 0
+					if j.End <= started {
+						j.claimedBy = pops
+					}
 				}
 			case event < 19:
 				tracker.BeginClose(started)
@@ -143,6 +154,29 @@ func TestTrackerAgreesWithModel(t *testing.T) {
 				for _, j := range m.jobs {
 					j.isAnswered = j.End <= started
 				}
+			case event < 42 && len(m.jobs) > 0:
+				j := m.jobs[rng.IntN(len(m.jobs))]
+				isPooled := j.TakenBy == PooledPop
+				if event == 38 {
+					tracker.OnTasksDropped(0, j.Task)
+					j.isAbandoned = j.isAbandoned || isPooled
+					break
+				}
+				tracker.OnTaskStarted(j.Task)
+				if isPooled && j == m.jobs[len(m.jobs)-1] {
+					j.TakenBy = CommandPop
+				}
+			case event < 46:
+				isRefused, hasTasks := rng.IntN(4) == 0, false
+				if isRefused {
+					pushes.Refused++
+				}
+				pushes.Started++
+				for _, j := range m.jobs {
+					hasTasks = hasTasks || j.Tasks > 0
+					j.unpushed -= min(j.unpushed, 1)
+				}
+				require.Equal(t, tracker.OnPushes(pushes), isRefused && hasTasks)
 			default:
 				tick := Tick{
 					ElapsedMillis: tickMillis, WindowMillis: window, Written: written, Acked: acked,
@@ -246,6 +280,21 @@ func TestWritesProlongTheWindowOfAScriptsJob(t *testing.T) {
 		tracker.OnTick(tick, judge)
 	}
 	require.Equal(t, maps.Equal(got, verdicts{byScript: Received, byCommand: Received}), true)
+}
+
+// An operator's loop pops tasks of Huey, and names none.
+func TestPopsConfirmTheOldestOfManyPooledTasks(t *testing.T) {
+	var tracker Tracker
+	var confirmed uint64
+	for id := range uint64(10 * maxPooledTasks) {
+		tracker.Add(Job{ID: id, End: int64(id), TakenBy: PooledPop})
+		tracker.OnPop(CommandPop, int64(id), func(id uint64, v Verdict) {
+			require.Equal(t, id, confirmed)
+			require.Equal(t, v, Received)
+			confirmed++
+		})
+		require.Equal(t, tracker.Len(), min(int(id)+1, maxPooledTasks))
+	}
 }
 
 func TestOnlyAJobThatStaysNeedsProbes(t *testing.T) {

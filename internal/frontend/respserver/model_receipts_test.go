@@ -54,7 +54,7 @@ func (m *model) tickReceipts() (hadJobs bool) {
 	for _, k := range m.clients {
 		if k.conn.mu.jobs.Len() > 0 && !k.detached {
 			hadJobs = true
-			k.conn.tickReceipt(receipt.Tick{ElapsedMillis: maxTickMillis, WindowMillis: maxTickMillis}, &confirmations)
+			k.conn.tickReceipt(receipt.Tick{ElapsedMillis: maxTickMillis, WindowMillis: maxTickMillis}, nil, &confirmations)
 		}
 	}
 	for i := range confirmations {

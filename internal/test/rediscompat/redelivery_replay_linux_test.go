@@ -55,7 +55,10 @@ end
 	kombuTaskV1 = kombuBody + `"headers": {}, "properties": {"correlation_id": "0b6e1c52", "reply_to": "5e1f0b6e", ` +
 		`"delivery_tag": "` + kombuTag + `"}}`
 
-	hueyTask   = "\x80\x05\x95\x1f\x00\x8c\rhuey.registry\x94\x8c\x07Message\x94."
+	hueyID   = "7e2a9c14-93d0-4b7e-8f21-4f35a1c860bd"
+	hueyTask = "\x80\x05\x95\x1f\x00\x8c\rhuey.registry\x94\x8c\x07Message\x94\x93\x94(\x8c$" + hueyID + "\x94."
+	// A worker asks whether its task is revoked.
+	hueyCheck  = "HMGET huey.results.shop r:" + hueyID + " rt:shop.invoice"
 	hueyScript = `local unix_ts = tonumber(ARGV[1])
 local res = redis.call('zrangebyscore', KEYS[1], '-inf', unix_ts)
 if #res and redis.call('zremrangebyscore', KEYS[1], '-inf', unix_ts) == #res then
@@ -190,7 +193,7 @@ func replayResque(namespace string) replay {
 
 // replayHuey has a task without a result, so its worker only asks whether the task is revoked.
 func replayHuey(name, push, pop string, closeConfirms bool) replay {
-	const work = "thread HMGET huey.results.shop r:7e2a9c14 rt:shop.invoice"
+	const work = "thread " + hueyCheck
 	return replay{
 		name: name, queue: "huey.redis.shop", element: hueyTask, closeConfirms: closeConfirms,
 		fetch: "producer " + push + "\nthread " + pop, receipt: work + "\nthread " + pop, exit: work,
@@ -210,8 +213,6 @@ func replayHueyScheduler(name, workersConnection string) replay {
 			scheduler LPUSH huey.redis.shop JOB
 			scheduler EVALSHA SHA 1 QUEUE 1799160002`,
 		exit: `scheduler LPUSH huey.redis.shop JOB`,
-		// To the store, the worker's pop is the command with which the scheduler shows that it has read the task.
-		closeConfirms: workersConnection == "scheduler",
 	}
 }
 
@@ -360,23 +361,27 @@ func newReplayer(t *testing.T, r replay, address string, database int) *replayer
 // send runs the lines of a stage, and returns their replies as text.
 func (r *replayer) send(t *testing.T, stage string) (replies string) {
 	t.Helper()
-	values := map[string]string{"QUEUE": r.queue, "JOB": r.element, "LUA": r.script, "SHA": redis.NewScript(r.script).Hash()}
 	for line := range strings.Lines(strings.TrimSpace(stage)) {
-		words := strings.Fields(line)
-		if r.conns[words[0]] == nil {
-			r.conns[words[0]] = load.StrictClient(r.address, r.database)
-		}
-		var command []any
-		for _, word := range words[1:] {
-			command = append(command, cmp.Or(values[word], word))
-		}
-		reply, err := r.conns[words[0]].Do(t.Context(), command...).Result()
+		reply, err := r.sendLine(t, line)
 		if err != nil && !errors.Is(err, redis.Nil) {
-			t.Fatalf("%s: %q: %v", r.name, words, err)
+			t.Fatalf("%s: %q: %v", r.name, line, err)
 		}
 		replies += fmt.Sprintln(reply)
 	}
 	return replies
+}
+
+func (r *replayer) sendLine(t *testing.T, line string) (reply any, err error) {
+	values := map[string]string{"QUEUE": r.queue, "JOB": r.element, "LUA": r.script, "SHA": redis.NewScript(r.script).Hash()}
+	words := strings.Fields(line)
+	if r.conns[words[0]] == nil {
+		r.conns[words[0]] = load.StrictClient(r.address, r.database)
+	}
+	var command []any
+	for _, word := range words[1:] {
+		command = append(command, cmp.Or(values[word], word))
+	}
+	return r.conns[words[0]].Do(t.Context(), command...).Result()
 }
 
 func (r *replayer) fetchElement(t *testing.T) {

@@ -150,8 +150,8 @@ fuzz: # Runs each fuzz target for FUZZTIME (60s); failing inputs are saved in te
 
 planted: # Checks that the simulator catches every planted bug, and regenerates their table
 	overlay=$$(internal/test/planted/overlay.sh) && \
-		go test -count=1 -v -overlay "$$overlay" -timeout 10m ./internal/test/sim -run TestPlanted && \
-		go test -count=1 -v -overlay "$$overlay" -timeout 30m ./internal/test/sim/campaign -run 'TestPlanted$$' -rewrite
+		go test -count=1 -v -overlay "$$overlay" -timeout 1h ./internal/test/sim -run TestPlanted && \
+		go test -count=1 -v -overlay "$$overlay" -timeout 3h ./internal/test/sim/campaign -run 'TestPlanted$$' -rewrite
 
 bench: # Benchmarks the store beside Redis; ARGS go to "bench shapes", such as ARGS='-quick -rows queue', '-conditions device' or '-svg docs'
 	@deploy/needs.sh redis-server

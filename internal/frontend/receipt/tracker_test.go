@@ -19,6 +19,7 @@ type model struct {
 	closing          bool
 	millisSinceClose int64
 	millisSinceWrite int64
+	pushes           Pushes
 }
 
 type modelJob struct {
@@ -86,6 +87,38 @@ func (m *model) tick(to verdicts, tick Tick) {
 	}
 }
 
+// reportTask tells the model and the tracker that a worker has started or dropped a task.
+func (m *model) reportTask(rng *rand.Rand, tracker *Tracker) {
+	if len(m.jobs) == 0 {
+		return
+	}
+	j := m.jobs[rng.IntN(len(m.jobs))]
+	isPooled := j.TakenBy == PooledPop
+	if rng.IntN(4) == 0 {
+		tracker.OnTasksDropped(0, j.Task)
+		j.isAbandoned = j.isAbandoned || isPooled
+		return
+	}
+	tracker.OnTaskStarted(j.Task)
+	if isPooled && j == m.jobs[len(m.jobs)-1] {
+		j.TakenBy = CommandPop
+	}
+}
+
+// reportPush tells both of a push on any connection.
+func (m *model) reportPush(t *testing.T, rng *rand.Rand, tracker *Tracker) {
+	isRefused, hasTasks := rng.IntN(4) == 0, false
+	if isRefused {
+		m.pushes.Refused++
+	}
+	m.pushes.Started++
+	for _, j := range m.jobs {
+		hasTasks = hasTasks || j.Tasks > 0
+		j.unpushed -= min(j.unpushed, 1)
+	}
+	require.Equal(t, tracker.OnPushes(m.pushes), isRefused && hasTasks)
+}
+
 func TestTrackerAgreesWithModel(t *testing.T) {
 	releasedByWindow := 0
 	for seed := range require.Seeds(t, uint64(2000)) {
@@ -93,7 +126,6 @@ func TestTrackerAgreesWithModel(t *testing.T) {
 		var tracker Tracker
 		var m model
 		var appended, started, written, acked int64
-		var pushes Pushes
 		window := rng.Int64N(101) * tickMillis
 		event, repeats := 0, 0
 		for id := uint64(1); id < 400; id++ {
@@ -154,29 +186,10 @@ func TestTrackerAgreesWithModel(t *testing.T) {
 				for _, j := range m.jobs {
 					j.isAnswered = j.End <= started
 				}
-			case event < 42 && len(m.jobs) > 0:
-				j := m.jobs[rng.IntN(len(m.jobs))]
-				isPooled := j.TakenBy == PooledPop
-				if event == 38 {
-					tracker.OnTasksDropped(0, j.Task)
-					j.isAbandoned = j.isAbandoned || isPooled
-					break
-				}
-				tracker.OnTaskStarted(j.Task)
-				if isPooled && j == m.jobs[len(m.jobs)-1] {
-					j.TakenBy = CommandPop
-				}
+			case event < 42:
+				m.reportTask(rng, &tracker)
 			case event < 46:
-				isRefused, hasTasks := rng.IntN(4) == 0, false
-				if isRefused {
-					pushes.Refused++
-				}
-				pushes.Started++
-				for _, j := range m.jobs {
-					hasTasks = hasTasks || j.Tasks > 0
-					j.unpushed -= min(j.unpushed, 1)
-				}
-				require.Equal(t, tracker.OnPushes(pushes), isRefused && hasTasks)
+				m.reportPush(t, rng, &tracker)
 			default:
 				tick := Tick{
 					ElapsedMillis: tickMillis, WindowMillis: window, Written: written, Acked: acked,

@@ -53,8 +53,9 @@ echo ./internal/kv TestOfRealTime >>declared
 
 deploy/test.sh unit integration compat sim e2e >in-tiers
 { .ci/run && .ci/full; } | grep -v '^--' >commands
-sed 's,^make test ALL=1$,deploy/test.sh unit_all,' commands >in-ci
+sed 's,^TEST_SCALE=0.2 make test ALL=1$,deploy/test.sh unit_all,' commands >in-ci
 ! cut -d' ' -f2- .ci/budgets | grep -vxFf - commands >&2 || fail "these sections have no budget"
+grep -qxF 'make test ALL=1' commands || fail ".ci/full lacks the unit tier at full scale"
 rm log
 only_full='slowrace|behavior|outages'
 for section in $(sed -nE 's/^section_([a-z0-9_]+)\(.*/\1/p' deploy/test.sh); do

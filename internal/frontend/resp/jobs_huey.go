@@ -62,7 +62,7 @@ func (h *hueyState) describeJob(job *receipt.Job, r *step.Reply, body []byte) {
 		return
 	}
 	job.TakenBy, job.Task, h.unnamed = receipt.PooledPop, jobs.FindTask(body), 0
-	if job.Task == 0 { // the connection's next check is the best evidence there is
+	if job.Task == 0 { // the task shows no ID, so the connection's next check counts as its own
 		job.Task = jobs.Name(job.ID)
 		h.unnamed = job.Task
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -78,7 +79,9 @@ func TestClients(t *testing.T) {
 func needPackages(t *testing.T, packages []string) {
 	t.Helper()
 	for _, name := range packages {
-		if exec.Command("dpkg-query", "-W", name).Run() == nil {
+		// dpkg also knows a package that is not installed, if another one suggests it.
+		status, err := exec.Command("dpkg-query", "-W", "-f", "${db:Status-Status}\n", name).Output()
+		if err == nil && slices.Contains(strings.Fields(string(status)), "installed") {
 			continue
 		}
 		if os.Getenv("CI") == "true" {
